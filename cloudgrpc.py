@@ -1,4 +1,4 @@
-"""Launcher: `python3 cloudgrpc.py ROLE …`, the same as the installed command `cloudgrpc`."""
+"""Launcher: `python3 cloudgrpc.py ROLE ...` is equivalent to the installed `cloudgrpc` command."""
 
 from cloudgrpc.cli import main
 

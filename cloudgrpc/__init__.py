@@ -1,7 +1,7 @@
-"""CloudGrpc: a self-hosted cloud drive for cheap phones, costly data and an operator who is no engineer.
+"""CloudGrpc: self-hosted cloud storage for cheap phones, expensive data and admins who aren't engineers.
 
-Programs begin with `from cloudgrpc import Drive`; see docs/programming/python.md. `cli` runs every subcommand.
-docs/developing/architecture.md describes the folders, the layers and the data flows.
+To use it as a library, start with `from cloudgrpc import Drive`; see docs/programming/python.md. `cli` runs every
+subcommand. docs/developing/architecture.md describes the folders, layers and data flows.
 """
 
 from importlib import import_module
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 else:
 
     def __getattr__(name: str) -> object:
-        """Import a public name on first use, because every command imports this package and few need the library."""
+        """Import public names lazily, because every command imports this package but few need the library."""
         if name not in __all__:
             raise AttributeError(f"module 'cloudgrpc' has no attribute {name!r}")
         modules = {"AsyncDrive": "library.async_drive", "CloudError": "errors", "Drive": "library.drive"}

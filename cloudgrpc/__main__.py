@@ -1,12 +1,11 @@
-"""Run the program as `python -m cloudgrpc SUBCOMMAND …`.
+"""Entry point for `python -m cloudgrpc SUBCOMMAND ...`.
 
-The program also starts its own child processes in this way.
+The program also starts its own child processes this way.
 """
 
 import signal
 
-# During the following imports, Ctrl-C must end the process without a traceback. system/executable.py restores Python's
-# handler.
+# Ctrl-C during the imports below must exit without a traceback. system/executable.py restores Python's handler.
 if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 

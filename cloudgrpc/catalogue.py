@@ -1,9 +1,9 @@
-"""Provide message catalogues, in which each error, warning and event is declared once.
+"""Message catalogues, in which each error, warning and event is declared once.
 
-Programs need a stable code and typed facts, while people need a sentence, in their language. So a message is a class
-that declares all three, and its sentence is a template that is filled only when somebody reads it.
+Programs need a stable code and typed values ("facts"), while people need a sentence in their own language. So each
+message is a class that declares all three. The sentence is a template that is only rendered when someone reads it.
 
-A catalogue is a subclass of `Entry`, and each of its own subclasses that has a code is an entry:
+A catalogue is a subclass of `Entry`. Each subclass of a catalogue that defines a code is an entry:
 
     class NodeFull(Concern):
         code = "node_full"
@@ -11,7 +11,7 @@ A catalogue is a subclass of `Entry`, and each of its own subclasses that has a 
         node_id: str
         reason: str = ""
 
-mypy checks the facts of `NodeFull(node_id="n1")`. Programs read the code and the facts, and only people read the words.
+mypy type-checks the facts in `NodeFull(node_id="n1")`. Programs use the code and the facts; `words` is only for people.
 """
 
 import json
@@ -26,56 +26,57 @@ Gravity = Literal["good", "info", "warning", "critical"]
 
 
 class Shown(Flag):
-    """The places that show an entry in their reader's language. This decides whether translators get its texts."""
+    """The interfaces that show an entry in the user's language. Determines whether its text is sent to translators."""
 
-    # The shell, the logs and other programs get English.
+    # Not translated: the shell, logs and other programs get English.
     IN_ENGLISH = 0
-    # Customers read it, in the page or in a mail.
+    # Shown to customers in the web app or in an email.
     PAGE = auto()
     CONSOLE = auto()
-    # `setup`, `doctor` or another translated command reports it.
+    # Printed by `setup`, `doctor` or another translated command.
     TERMINAL = auto()
 
 
 @dataclass_transform(kw_only_default=True)
 class Entry:
-    """A message. The annotated attributes of a subclass are its facts, which are JSON values or other entries.
+    """A message. A subclass's annotated attributes are its facts, which are JSON values or other entries.
 
-    `words` says what happened, and `hint` says what to do. Both are templates:
+    `words` says what happened, and `hint` says what to do about it. Both are templates:
 
-        {name}               the fact of this name
-        {name:size}          the fact, written by the function "size" in `formats`
-        [, in {name}]        a part that is left out if one of its facts is empty
-        [{name:if}text]      a text that appears only if the fact is not empty
-        [{name:unless}text]  a text that appears only if the fact is empty
-        [{name:=read}text]   a text that appears only if the fact is "read"
+        {name}               the fact called "name"
+        {name:size}          the fact, formatted by the "size" function in `formats`
+        [, in {name}]        an optional part, omitted if any of its facts is empty
+        [{name:if}text]      text that appears only if the fact isn't empty
+        [{name:unless}text]  text that appears only if the fact is empty
+        [{name:=read}text]   text that appears only if the fact is "read"
 
-    Each template is also a message for translators. `Locale.say` writes an entry in a reader's language.
+    Each template is also a translatable message. `Locale.say` renders an entry in the user's language.
     """
 
     code: ClassVar[str]
     words: ClassVar[str]
-    # If the wording depends on a number, `counted_by` names that fact, and `words` is the plural.
+    # If the wording depends on a number, `counted_by` is the name of that fact and `words` is the plural form.
     counted_by: ClassVar[str] = ""
     words_for_one: ClassVar[str] = ""
-    # These optional sentences follow `words`.
+    # Optional sentences appended to `words`.
     more: ClassVar[tuple[str, ...]] = ()
     hint: ClassVar[str] = ""
-    # The page translates these templates in place of `words`, whose facts are English texts that it cannot translate.
+    # Templates that the web app translates instead of `words`, for entries whose facts are English text that it can't
+    # translate.
     page_words: ClassVar[tuple[str, ...]] = ()
     shown_in: ClassVar[Shown] = Shown.IN_ENGLISH
-    # The English also serves logs and the shell, so a translation may leave out facts such as IDs.
+    # Whether a translation may leave out facts such as IDs. The English text is also used in logs and the shell.
     may_omit_facts: ClassVar[bool] = True
     gravity: ClassVar[Gravity] = "info"
     formats: ClassVar[Mapping[str, Callable[[Any], str]]] = {}
     fact_names: ClassVar[tuple[str, ...]] = ()
 
     def __init_subclass__(cls) -> None:
-        """Collect the names of the subclass's facts, the inherited ones first."""
+        """Collect the subclass's fact names, inherited ones first."""
         inherited = [name for base in cls.__bases__ for name in getattr(base, "fact_names", ())]
         own = [name for name, annotation in cls.__annotations__.items() if "ClassVar" not in str(annotation)]
         cls.fact_names = tuple(dict.fromkeys(inherited + own))
-        # A subclass with other words does not inherit the stand-in for its parent's.
+        # A subclass that overrides `words` must not inherit its parent's `page_words`.
         if "words" in vars(cls):
             cls.page_words = vars(cls).get("page_words", ())
 
@@ -100,13 +101,13 @@ class Entry:
 
     @property
     def fitting_hint(self) -> str:
-        """The template of the advice. A subclass may choose it by the facts."""
+        """The template for the hint. Subclasses can override this to choose one based on the facts."""
         return self.hint
 
     def fill(self, words: str, formats: Mapping[str, Callable[[Any], str]] | None = None) -> str:
-        """Put the facts into a template. A fact that is not known appears as its name in capital letters.
+        """Render a template with this entry's facts. A missing fact appears as its name in upper case.
 
-        Among `formats`, the function named "" writes the facts whose placeholders have no format.
+        In `formats`, the function under the key "" is used for placeholders that don't specify a format.
         """
         formatters = formats or self.formats
 
@@ -126,34 +127,37 @@ class Entry:
                 return formatters[format_name](fact)
             return format(fact, format_name)
 
-        # The facts go in last, so that brackets and braces within a fact are never read as part of the template.
+        # Substitute the facts last, so that brackets and braces in a fact are never treated as template syntax.
         template = OPTIONAL_PART.sub(keep_or_drop, words)
         return PLACE.sub(write_fact, template)
 
     def coded(self) -> dict[str, str]:
-        """Return the fields of the proto's message `Coded`."""
+        """Return the fields for the `Coded` protobuf message."""
         return {"code": self.code, "facts": json.dumps(self.facts, default=Entry.coded)}
 
     @classmethod
     def templates(cls) -> list[str]:
-        """Return the templates to translate, apart from hints and from words that have a plural."""
+        """Return the translatable templates, excluding hints and any `words` that has a plural form."""
         are_words_replaced = cls.page_words and Shown.TERMINAL not in cls.shown_in
         words = [] if cls.counted_by or are_words_replaced else [cls.words]
         return [*words, *cls.page_words, *cls.more]
 
     @classmethod
     def note_for_translators(cls) -> str:
-        """Say where the templates appear, if they cannot be understood alone."""
+        """Return a note telling translators where the templates appear, if they need that context."""
         return ""
 
     @classmethod
     def hints_in(cls, places: Shown) -> list[str]:
-        """Return the templates of the advice that these places show. A hint names commands, so the page has none."""
+        """Return the hint templates shown in these interfaces.
+
+        Hints mention commands, so the web app doesn't show them.
+        """
         return [cls.hint] if cls.hint and Shown.TERMINAL in places else []
 
     @classmethod
     def entries(cls) -> dict[str, type[Self]]:
-        """Return the entries of this catalogue by their codes, in the order of their declaration."""
+        """Return this catalogue's entries, keyed by code, in declaration order."""
         found = {}
         if "code" in vars(cls):
             found[cls.code] = cls

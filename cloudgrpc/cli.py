@@ -1,7 +1,7 @@
-"""Parse the command line, run the subcommand that it names, report its error, and return the exit code.
+"""Parse the command line, run the subcommand, report any error and return the exit code.
 
-The first word of the command line, such as `gateway` or `shell`, is called the role. Its module is imported only when
-the role runs, so that --help stays fast.
+The first argument, such as `gateway` or `shell`, is called the role. A role's module is only imported when the role
+runs, which keeps --help fast.
 """
 
 from __future__ import annotations
@@ -42,15 +42,15 @@ MODULES = {
     "gateway": "cloudgrpc.servers.gateway.role",
     "node": "cloudgrpc.servers.node.role",
     "shell": "cloudgrpc.shell.role",
-    # The shell runs this role as its own command `pay`.
+    # Implemented by the shell's `pay` command.
     "pay": "cloudgrpc.shell.role",
     "admin": "cloudgrpc.admin.role",
     "certs": "cloudgrpc.admin.certs.role",
     "secrets": "cloudgrpc.admin.secrets.role",
     "demo-cluster": "cloudgrpc.servers.demo.role",
 }
-# Roles that describe this program, or check or set up this machine. Their `run` gets a function that loads the settings
-# instead of the settings, because these roles must also work without valid settings.
+# Roles that describe this program, or check or set up this machine. They must work without valid settings, so their
+# `run` function receives a settings loader instead of the settings themselves.
 ABOUT = {
     "version": "cloudgrpc.about.version",
     "setup": "cloudgrpc.setup.role",
@@ -69,7 +69,7 @@ SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 # Each view is also a subcommand, so `admin status` means `admin --status`.
 VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
 
-# Only the gateway starts this role, and no help shows it.
+# A hidden role that only the gateway starts.
 DECODER = "decode-previews"
 
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
@@ -94,31 +94,31 @@ EXIT_CODES = """exit codes:
 
 
 def main(argv: Sequence[str] | None = None) -> NoReturn:
-    # Turn garbage collection off during the imports: it would find nothing, and take a seventh of their time.
+    # Disable garbage collection during imports. It would find nothing, and accounts for a seventh of import time.
     gc.disable()
     try:
         executable.settle_in()
-        # The decoder starts before any settings are read, because they hold secrets.
+        # Start the decoder before reading any settings, because they contain secrets.
         if sys.argv[1:] == [DECODER]:
             _resume_collection()
             sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
         sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
     except KeyboardInterrupt:
-        # Ctrl-C came before the role had started.
+        # Ctrl-C was pressed before the role started.
         sys.exit(Exit.INTERRUPTED)
     finally:
         gc.enable()
 
 
 def _run_with_streams(argv: Sequence[str]) -> int:
-    """Do as `run`, and also report a failure to write the end of the output, or that of --help."""
+    """Call `run`, and also report a failure to write the final output or the --help text."""
     streams.prepare(is_server=any(tuple(argv[: len(words)]) == words for words in SERVERS))
     exit_code = Exit.OK
     try:
         try:
             exit_code = run(argv)
         finally:
-            # Flushing may fail if the reader has ended, or if the output is a server's log.
+            # Flushing may fail if the reading process has exited, or if the output is a server's log.
             with suppress(OSError):
                 sys.stdout.flush()
     except OutputFailed as error:
@@ -128,7 +128,7 @@ def _run_with_streams(argv: Sequence[str]) -> int:
 
 
 def run(argv: Sequence[str]) -> int:
-    """Run the role that the arguments name, and return the exit code."""
+    """Run the role given in the arguments and return the exit code."""
     language.select(language.of_command(argv))
     args = parsed(argv)
     try:
@@ -136,7 +136,7 @@ def run(argv: Sequence[str]) -> int:
             raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
         args.invocation = Invocation()
         if args.role in service_user.OPERATORS_ROLES:
-            # If root runs this on a machine that `setup` has installed, the process restarts as the service's user.
+            # When run as root on a machine installed by `setup`, restart the process as the service user.
             service_user.take_over(args, argv)
         if args.role in ABOUT:
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
@@ -144,10 +144,10 @@ def run(argv: Sequence[str]) -> int:
         _set_up_log(config.logging.level)
         _set_up_grpc(args, config)
         if getattr(args, "self_test", False):
-            # The test is passed as an argument, because servers/ must not import about/.
+            # Pass the self-test in as an argument, because servers/ must not import about/.
             args.self_test = importlib.import_module("cloudgrpc.about.self_test").run
         if args.module == MODULES["shell"]:
-            # This imports gRPC with stand-ins for the modules that the shell does not use, which shortens the start.
+            # Speed up startup by importing gRPC with placeholders for the modules that the shell doesn't use.
             late_imports.import_grpc()
         role = importlib.import_module(args.module)
         _resume_collection()
@@ -157,45 +157,46 @@ def run(argv: Sequence[str]) -> int:
     except KeyboardInterrupt:
         return Exit.INTERRUPTED
     except BrokenPipeError:
-        # The program that reads the output has ended, as `head` does.
+        # The program reading our output (such as `head`) has exited.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return Exit.OK
     except Exception as error:
-        # This is a bug. Write the traceback to the log, and show the user only a message.
+        # This is a bug. Log the traceback and show the user only a message.
         logging.getLogger(__name__).exception("%s failed unexpectedly", args.role)
         return _print_error(Unexpected(fault=f"{type(error).__name__}: {error}"))
 
 
 def _resume_collection() -> None:
-    """Turn garbage collection on again, but exclude the objects that exist now.
+    """Re-enable garbage collection, excluding all existing objects.
 
-    Most of them were created by imports and live as long as the process, so checking them would waste time.
+    Most of them were created by imports and live as long as the process, so scanning them would waste time.
     """
     if not gc.isenabled():
         gc.freeze()
-        # A batch of small files creates thousands of short-lived objects, and Python would collect after every 700.
+        # A batch of small files creates thousands of short-lived objects. By default, Python would collect after every
+        # 700.
         gc.set_threshold(20_000)
         gc.enable()
 
 
 def parsed(argv: Sequence[str]) -> argparse.Namespace:
-    """Return the parsed arguments, with the role's module as `module`.
+    """Parse the arguments and set `module` to the role's module.
 
-    The process ends after --help and after wrong arguments.
+    Exits the process after --help or if the arguments are invalid.
     """
     parser = build_parser(only=_named_role(argv))
     argv = _with_role(parser, argv if "--" in argv else [expand_joined(word) for word in argv])
     args = parser.parse_args(argv)
     args.module = {**MODULES, **ABOUT}[args.role]
     if args.role in ABOUT:
-        # Completion and the manual page are generated from these parsers.
+        # Shell completion and the man page are generated from these parsers.
         args.parser = parser
         args.further = _subcommand_parsers()
     # These subcommands open the database directly, without a gateway.
     if args.role == "admin" and args.words[:1] and args.words[0] in ON_DATABASE:
         args.module = ON_DATABASE[args.words[0]]
         return on_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
-    # Only the service that `setup` installs for a node has this variable.
+    # This variable is only set in the node service that `setup` installs.
     if args.role == "node" and service_user.UPGRADES in os.environ:
         args.module = "cloudgrpc.setup.node_service"
     if args.role == "pay" and args.words[:1] == ["sandbox"]:
@@ -203,10 +204,10 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
         return _sandbox_parser().parse_args(args.words[1:], args)
     words = getattr(args, "words", [])
     flags, others = flags_among(words)
-    # Flags of the role that were typed after its subcommand, as in `shell ls --tls`, are moved before it.
+    # Move role flags that were typed after the subcommand, as in `shell ls --tls`, in front of it.
     if flags and "--" not in argv:
         return parsed([*argv[: -len(words)], *flags, *others])
-    # `admin status` is parsed again as `admin --status`.
+    # Reparse `admin status` as `admin --status`.
     if args.role == "admin" and _names_view(words) and "--" not in argv:
         return parsed([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
     if args.role == "pay":
@@ -216,7 +217,7 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
 
 
 def _named_role(argv: Sequence[str]) -> str:
-    """Return the only role whose parser the arguments need, or "" if they may need all. Building all takes 10 ms."""
+    """Return the one role whose parser is needed, or "" if any might be. Building them all takes 10 ms."""
     first = argv[0] if argv else "help"
     if first in MODULES:
         return first
@@ -232,7 +233,7 @@ def _shell_commands() -> list[str]:
 
 
 def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
-    """Put `shell` before a command of the shell. For a word that is nearly right, suggest one and end the process."""
+    """Insert `shell` before a shell command. For a likely typo, suggest a correction and exit."""
     _, words = flags_among(argv)
     if not words or words[0] in MODULES or words[0] in ABOUT or words[0].startswith("-"):
         return argv
@@ -250,17 +251,14 @@ def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence
 
 
 def _names_view(words: Sequence[str]) -> bool:
-    """Return whether the words after `admin` are a view without its dashes."""
+    """Return whether the arguments after `admin` are a view flag without its leading dashes."""
     if len(words) > 1 and words[0] == "user":
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
     return bool(words) and words[0] in VIEWS
 
 
 def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
-    """Return the parsers of subcommands that do not belong to their role's own parser.
-
-    The key is (role, subcommand).
-    """
+    """Return the subcommand parsers that aren't part of their role's parser, keyed by (role, subcommand)."""
     on_database = {("admin", subcommand): on_database_parser(subcommand, _common_flags()) for subcommand in ON_DATABASE}
     return {("pay", "sandbox"): _sandbox_parser(), **on_database}
 
@@ -276,7 +274,7 @@ def _print_error(error: CloudError) -> int:
 
 
 def build_parser(*, only: str = "") -> argparse.ArgumentParser:
-    """Build the parser of the command line. `only`: add just this role, which makes the start faster."""
+    """Build the command-line parser. If `only` is given, add just that role to speed up startup."""
     common = _common_flags()
     parser = argparse.ArgumentParser(
         prog="cloudgrpc",
@@ -310,7 +308,7 @@ def _common_flags() -> argparse.ArgumentParser:
         choices=["debug", "info", "warning", "error"],
         help="minimum severity of messages logged to stderr",
     )
-    # demo-cluster starts its child processes with this flag, so that they end when it ends, even if it is killed.
+    # demo-cluster passes this flag to its child processes so that they exit with it, even if it's killed.
     common.add_argument("--exit-with-parent", action="store_true", help=argparse.SUPPRESS)
     return common
 
@@ -484,10 +482,12 @@ def _add_demo_cluster(
 
 
 def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -> Config:
-    """Load the settings, override them by flags, and note in `args.is_gateway_set` whether they name a gateway.
+    """Load the settings and apply command-line overrides.
 
-    The shell uses the gateway of the last sign-in only if they do not. `tolerated`: a list that collects the faults
-    in the settings, for roles that must run anyway. With None, faults are raised.
+    Also sets `args.is_gateway_set` to whether they specify a gateway. If they don't, the shell uses the gateway from
+    the last sign-in.
+
+    `tolerated`: a list to collect settings errors in, for roles that must run regardless. If None, errors are raised.
     """
     from cloudgrpc import config
 
@@ -520,7 +520,7 @@ def _set_up_grpc(args: argparse.Namespace, config: Config) -> None:
     gRPC reads these environment variables only once, when a role imports it.
     """
     if args.role not in {"gateway", "node", "demo-cluster"}:
-        # These roles print their own message if a connection fails.
+        # The remaining roles print their own message when a connection fails.
         os.environ.setdefault("GRPC_VERBOSITY", "NONE")
     elif args.role != "demo-cluster" and ((config.data_folder / "certs").is_dir() or getattr(args, "join", None)):
         # gRPC reports failed TLS handshakes only in this trace, which servers/tls_failures.py reads.
@@ -534,6 +534,6 @@ def _set_up_log(level: str) -> None:
         format="%(asctime)s %(levelname)-7s %(message)s",
         datefmt="%H:%M:%S",
     )
-    # Their debug messages can contain values from queries, which may be secret.
+    # Debug messages from these libraries can contain query values, which may be secret.
     for noisy in ("asyncio", "fido2", "peewee", "peewee.pool", "grpc"):
         logging.getLogger(noisy).setLevel(max(logging.WARNING, logging.getLogger().level))

@@ -1,7 +1,7 @@
-"""Keep the client library's old import paths working, for programs that still use them.
+"""Keep the client library's old import paths working for programs that still use them.
 
-For example, `from cloudgrpc.clients.session import Session` still works. A DeprecationWarning names the new path. The
-program itself imports neither this module nor `cloudgrpc.rpc`, because they would slow down its start.
+For example, `from cloudgrpc.clients.session import Session` still works, with a DeprecationWarning that gives the new
+path. CloudGrpc itself doesn't import this module or `cloudgrpc.rpc`, because they would slow down startup.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import warnings
 from functools import partial
 from types import ModuleType
 
-# Old path -> new path, both below `cloudgrpc`. Names in a module are listed only if they have changed.
+# Old path -> new path, both relative to `cloudgrpc`. A name inside a module is listed only if it has changed.
 MOVED = {
     "clients": "client",
     "clients.address": "client.address",
@@ -69,8 +69,8 @@ MOVED = {
 
 
 def moved(module: str, name: str) -> object:
-    """Return the object that had the path `module`.`name` before. Warn about its new path."""
-    # The import system asks for such names.
+    """Return the object that used to be at `module`.`name`, and emit a warning with its new path."""
+    # The import system probes modules for dunder attributes.
     if name.startswith("__"):
         raise AttributeError(name)
     place, _, new = MOVED.get(f"{module}.{name}", f"{MOVED[module]}.{name}").rpartition(".")
@@ -90,6 +90,6 @@ def _old_module(module: str) -> ModuleType:
 
 for _old in MOVED:
     if _old.startswith("clients.") and _old.count(".") == 1:
-        # Register the old module in sys.modules, where the import system looks before it looks for a file.
+        # Register the old module in sys.modules, which the import system checks before searching for a file.
         globals()[_old.removeprefix("clients.")] = _old_module(_old)
         sys.modules[f"cloudgrpc.{_old}"] = globals()[_old.removeprefix("clients.")]

@@ -1,4 +1,4 @@
-"""`python3 scripts/bench.py`: sets everything up, then runs the benchmarks of scripts/bench. See its --help."""
+"""Set up the environment and run the benchmarks in scripts/bench. See `python3 scripts/bench.py --help`."""
 
 import os
 import sys
@@ -13,7 +13,7 @@ if __name__ == "__main__":
         os.execve(python, [python, __file__, *sys.argv[1:]], environment.tool_environment())
     sys.path.insert(0, str(environment.ROOT))
 
-    # Python prefers the folder bench to this file of the same name.
+    # This imports the bench package, because Python prefers a package to a module with the same name.
     from bench.main import run
 
     sys.exit(run(sys.argv[1:]))

@@ -1,13 +1,14 @@
-"""`python3 scripts/build.py`: builds an executable of the program that runs on machines without Python.
+"""Build a CloudGrpc executable that runs on machines without Python.
 
-    scripts/build.py              dist/cloudgrpc, one file, which unpacks itself at every start
-    scripts/build.py --onedir     dist/cloudgrpc-VERSION-SYSTEM-MACHINE, a folder that starts at once, and its .tar.gz
-    scripts/build.py --both       both of them
+    scripts/build.py              dist/cloudgrpc, a single file that unpacks itself every time it starts
+    scripts/build.py --onedir     dist/cloudgrpc-VERSION-SYSTEM-MACHINE, a fast-starting folder, and its .tar.gz
+    scripts/build.py --both       both of the above
     scripts/build.py --release    the .tar.gz, a wheel, and SHA256SUMS
-    --if-needed                   skip what exists and was built from the same sources and system libraries
+    --if-needed                   skip anything already built from the same sources and system libraries
 
-It runs on systems like the one where it was built: the same kind of processor, and a C library that is not older.
-scripts/locks pins the packages in it, and build.spec says how they are put together. On Linux it needs binutils.
+The executable needs the same processor architecture as the build machine, and the same or a newer C library.
+scripts/locks pins the bundled packages, and build.spec defines how they're assembled. Building on Linux requires
+binutils.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ DIST = ROOT / "dist"
 BUILD = ROOT / "build"
 FILE = DIST / "cloudgrpc"
 
-# For each kind, "file" or "folder", this holds the digests of the sources and system libraries from which it was built.
+# The digests of the sources and system libraries that each kind of executable ("file" or "folder") was built from.
 MADE_OF = BUILD / "made-of.json"
 
 SOURCES = (
@@ -49,7 +50,7 @@ SOURCES = (
     "pyproject.toml",
 )
 
-# LICENCES.txt begins with these notices. The LGPL requires the first one.
+# The notices at the top of LICENCES.txt. The LGPL requires the first one.
 LGPL_NOTICE = """\
 This executable uses the libraries below, which are under the GNU LGPL. You may replace them with versions of your own,
 and reverse engineer the program to debug such a change. Their native code is in shared libraries in the folder
@@ -71,9 +72,9 @@ name is an empty replacement, which scripts/x265.py of CloudGrpc has made.
 """
 GPL_NOTICE = "This executable contains x265. Pass it on only under the GNU GPL, with the source.\n\n"
 
-# The build strips the libraries, which halves their size, and makes the stub for x265.
+# Tools for stripping the libraries, which halves their size, and for building the x265 stub.
 BINUTILS = ("strip", "nm", "as", "ld")
-# This is the start of 1980, the oldest date that every archive format supports.
+# The start of 1980, the oldest date that every archive format supports.
 OLDEST_DATE = 315_532_800
 COMPLETIONS = {"bash": "cloudgrpc.bash", "zsh": "_cloudgrpc", "fish": "cloudgrpc.fish"}
 
@@ -115,9 +116,9 @@ def sources_digest() -> str:
 
 
 def build(kinds: list[str]) -> None:
-    """Build these kinds of executables. End the program on failure.
+    """Build the given kinds of executable, and exit on failure.
 
-    Replace the old executables only when all new ones are complete.
+    The old executables are only replaced once all the new ones are complete.
     """
     sources = sources_digest()
     missing = [name for name in BINUTILS if not shutil.which(name)]
@@ -142,10 +143,10 @@ def build(kinds: list[str]) -> None:
 
 def _freeze(kinds: list[str], target: Path) -> None:
     environment.say("building, this takes about a minute")
-    # Delete the last build, except build/cache, which PyInstaller can use again.
+    # Delete the previous build, but keep build/cache for PyInstaller to reuse.
     shutil.rmtree(BUILD / "work", ignore_errors=True)
     BUILD.mkdir(exist_ok=True)
-    # Record the commit and the licences now, because the executable cannot find them out itself.
+    # Record the commit and the licences now, because the executable can't look them up at run time.
     describe = [str(environment.PYTHON), "-m", "cloudgrpc.about.bundle"]
     if x265.is_replaceable():
         describe.append("--without-x265")
@@ -165,10 +166,7 @@ def _run(command: list[str], failure: str) -> bytes:
 
 
 def _environment() -> dict[str, str]:
-    """Return an environment without the developer's own variables.
-
-    With it, the same sources always give the same bytes.
-    """
+    """Return an environment without the developer's own variables, so that builds are reproducible."""
     return {
         "PATH": os.environ.get("PATH", os.defpath),
         "HOME": str(BUILD),
@@ -176,7 +174,7 @@ def _environment() -> dict[str, str]:
         "PYTHONPATH": str(ROOT),
         "PYTHONSAFEPATH": "1",
         "PYTHONDONTWRITEBYTECODE": "1",
-        # A fixed seed makes the order of sets in compiled code the same in each build.
+        # A fixed seed keeps the order of sets in compiled code the same from build to build.
         "PYTHONHASHSEED": "0",
         "SOURCE_DATE_EPOCH": str(source_date()),
         "PYINSTALLER_CONFIG_DIR": str(BUILD / "cache"),
@@ -184,9 +182,9 @@ def _environment() -> dict[str, str]:
 
 
 def source_date() -> int:
-    """Return the time of the newest commit, in seconds since 1970.
+    """Return the Unix timestamp of the latest commit.
 
-    Without git or a repository, as in a downloaded ZIP file, return OLDEST_DATE.
+    Without git or a repository, as in a downloaded ZIP file, return `OLDEST_DATE`.
     """
     if not shutil.which("git"):
         return OLDEST_DATE
@@ -195,8 +193,8 @@ def source_date() -> int:
 
 
 def _complete(target: Path) -> None:
-    """Add the licences, the settings file, the completion scripts and the manual page to the folder."""
-    # The manual page contains the date of the program's file, so make this date reproducible.
+    """Add the licences, the settings file, the completion scripts and the man page to the folder."""
+    # The man page includes the executable's modification date, so make that date reproducible.
     os.utime(target / "cloudgrpc", (source_date(), source_date()))
     for name in ("LICENSE", "config.toml"):
         shutil.copy(ROOT / name, target)
@@ -217,7 +215,7 @@ def _output_of(target: Path, *words: str) -> bytes:
 
 
 def _pack(source: Path, target: Path) -> None:
-    """Pack a folder. The same content always gives the same bytes, whoever packs it and when."""
+    """Archive a folder reproducibly: the bytes don't depend on who creates the archive, or when."""
     with (
         target.open("wb") as raw,
         gzip.GzipFile(filename="", mode="wb", fileobj=raw, mtime=source_date()) as packed,
@@ -244,8 +242,8 @@ def _sha256(path: Path) -> str:
 
 
 def complete_release() -> None:
-    """Add the wheel, and the checksums of this version's files, also those that were built on other machines."""
-    # The sources are copied, because setuptools would reuse what an earlier build left beside them.
+    """Build the wheel, and write checksums for this version's files, including those built on other machines."""
+    # Build from a copy of the sources, because setuptools would reuse leftovers from an earlier build.
     source = BUILD / "wheel"
     shutil.rmtree(source, ignore_errors=True)
     shutil.copytree(ROOT / "cloudgrpc", source / "cloudgrpc", ignore=shutil.ignore_patterns("__pycache__"))

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
 
-# In a section of config.toml, this line stands above the settings that are rarely changed.
+# The line that introduces the rarely changed settings in a section of config.toml.
 ADVANCED = "### Advanced"
 
 PROTO = ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto"
@@ -47,7 +47,7 @@ BEGIN = "<!-- {name}: made by scripts/docs.py -->"
 END = "<!-- end of {name} -->"
 YEAR_S = 365 * 86400
 CENTURY = 100
-# The unit of a number, by the end of the setting's name. Of two endings that match, the longer one comes first.
+# Units, keyed by the suffix of the setting's name. Where two suffixes could match, the longer must come first.
 UNITS = {
     "_mib_s": "MiB a second",
     "_percent": "percentage points",
@@ -63,7 +63,7 @@ UNITS = {
 
 
 def settings() -> str:
-    """Return the settings in the order of config.toml: first the common ones, then the advanced ones by section."""
+    """Return the settings tables in config.toml order: common settings, then advanced ones by section."""
     from cloudgrpc.config import FAMILIAR, Config, sections
 
     titles = ("key", "default", "takes", "meaning")
@@ -99,7 +99,7 @@ def _summary(kind: type) -> str:
 
 
 def _meanings(text: str) -> dict[str, str]:
-    """Return the explanation of each key in a part of config.toml, which is the comment above it."""
+    """Return the description of each key in a part of config.toml, taken from the comment above the key."""
     explained = re.findall(r"(?m)((?:^# (?!\w+ = ).*\n)+)# (\w+) = ", text)
     return {key: re.sub(r"(?m)^# ", "", comment) for comment, key in explained}
 
@@ -115,7 +115,7 @@ def _default(value: object) -> str:
 
 
 def _takes(key: str, hint: object) -> str:
-    """Describe which values a setting accepts, with unit and range."""
+    """Describe the values that a setting accepts, including its unit and range."""
     kind, *metas = get_args(hint) if hasattr(hint, "__metadata__") else (hint,)
     if kind is bool:
         return "true or false"
@@ -142,7 +142,7 @@ def _range(meta: object) -> str:
 
 
 def metrics() -> str:
-    """Return a table of the calls in the source that begin with a metric's name and its help text."""
+    """Return the metrics table, built from source code calls that start with a metric name and help text."""
     rows = set()
     for path in ("api/http/metrics.py", "system/meters.py"):
         for call in ast.walk(ast.parse((ROOT / "cloudgrpc" / path).read_text(encoding="utf-8"))):
@@ -202,7 +202,7 @@ def errors() -> str:
     from cloudgrpc.errors import CATALOGUE, CloudError, Limit
 
     def hint_of(kind: type[CloudError]) -> str:
-        # The advice about a quota depends on the drive. The table has that of a drive which sells.
+        # Quota advice depends on the server. The table shows the advice for a server that sells storage.
         return kind().advice if issubclass(kind, Limit) and kind.is_of_quota else kind.hint
 
     kinds = sorted(CATALOGUE.values(), key=lambda kind: (kind.status, kind.code))
@@ -225,7 +225,7 @@ def events() -> str:
 
 
 def commands() -> str:
-    """Return a table for each role, with its subcommands. The options that most roles take come first."""
+    """Return a table of subcommands for each role, preceded by the options that most roles share."""
     from cloudgrpc import cli
     from cloudgrpc.about.command_tree import tree
 
@@ -269,13 +269,13 @@ def library() -> str:
 
 
 def rpcs() -> str:
-    """Return the kinds of callers, and each service's RPCs with their rules. The words are the proto's comments."""
+    """Return tables of the caller types and each service's RPCs and rules, described by the proto's comments."""
     proto = PROTO.read_text(encoding="utf-8")
     kinds = [(f"`{name}`", words) for name, words in re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", proto)]
     parts = [_table(("callers or effect", "meaning"), kinds)]
     for service, body in re.findall(r"(?ms)^service (\w+) \{$(.*?)^\}", proto):
         parts.append(f"### {service}")
-        # Split the service before each of its headings. A small service has none.
+        # Split the service at each heading. Small services have no headings.
         for group in re.split(r"(?m)^(?=  // --- )", body.strip("\n")):
             if heading := re.match(r"  // --- (.*) ---", group):
                 parts.append(f"**{heading[1]}**")
@@ -309,7 +309,7 @@ def _cell(words: str) -> str:
 
 
 def messages(table: str) -> str:
-    """Return the table with the messages of errors filled in. The first column contains the errors' codes.
+    """Fill in the table's error messages, based on the error codes in its first column.
 
     Raises: KeyError for an unknown code.
     """

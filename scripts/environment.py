@@ -1,14 +1,14 @@
-"""Create or repair .venv, the virtual environment beside pyproject.toml, and install the packages.
+"""Create or repair .venv, the virtual environment next to pyproject.toml, and install the packages.
 
-.venv/cloudgrpc-setup.json   which lock files were installed; if it is up to date, nothing is installed
-.venv/cloudgrpc-unfinished   exists while pip works; if a start finds it, .venv is created again
+    .venv/cloudgrpc-setup.json   records the installed lock files; if it's up to date, nothing is installed
+    .venv/cloudgrpc-unfinished   exists while pip is running; if it's found at start-up, .venv is recreated
 
-There are three sets of packages, called flavours. "run" contains what the program needs. "build" adds what building the
-executable needs. "dev" adds what checks and tests need. The files in scripts/locks list the packages with their
-digests. scripts/lock.py writes these files.
+There are three sets of packages, called flavours. "run" is what CloudGrpc itself needs, "build" adds the tools for
+building the executable, and "dev" adds those for checks and tests. The files in scripts/locks, written by
+scripts/lock.py, list the packages and their hashes.
 
-The project itself is not installed. It runs from the checkout, to which PYTHONPATH points. This module uses only the
-standard library, because it runs before .venv exists.
+The project itself isn't installed: it runs from the checkout, through PYTHONPATH. This module only uses the standard
+library, because it runs before .venv exists.
 """
 
 from __future__ import annotations
@@ -37,20 +37,20 @@ STAMP = VENV / "cloudgrpc-setup.json"
 UNFINISHED = VENV / "cloudgrpc-unfinished"
 OLDEST = (3, 11)
 
-# Each flavour includes the packages of those before it.
+# Each flavour includes the packages of the previous ones.
 FLAVOURS = ("run", "build", "dev")
 
-# Containers often set this variable. It is removed for the tests, because they start hundreds of processes. Each
-# process would need 0.4 s to compile all modules again.
+# Containers often set this variable. We unset it for the tests, which start hundreds of processes that would each spend
+# 0.4 s recompiling every module.
 WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
 DOWNLOADERS = 3
 
-# If less disk space than this is free after a failed installation, the full disk is reported as the cause.
+# If an installation fails with less free space than this, a full disk is reported as the cause.
 FULL_BYTES = 32 << 20
 
 
 def ensure(flavour: str) -> None:
-    """Install the packages of `flavour`, and update the generated code. End the program on failure."""
+    """Install the packages for `flavour` and update the generated code. Exit on failure."""
     require_python()
     if not _is_ready(flavour):
         with _lock() as lock:
@@ -68,8 +68,8 @@ def require_python() -> None:
     if sys.version_info < OLDEST:
         has = ".".join(map(str, sys.version_info[:3]))
         _give_up(f"CloudGrpc needs Python {OLDEST[0]}.{OLDEST[1]} or newer; this is {has} ({sys.executable}).")
-    # Several packages have no wheels for 32 bits. The kernel is not asked, because a 32-bit Raspberry Pi OS often runs
-    # on one that reports 64 bits.
+    # Several packages have no 32-bit wheels. Check Python rather than the kernel, because 32-bit Raspberry Pi OS often
+    # runs on a 64-bit kernel.
     if sys.maxsize < 2**32:
         _give_up(
             f"CloudGrpc needs a 64-bit system and Python, and {sys.executable} has 32 bits. "
@@ -78,8 +78,8 @@ def require_python() -> None:
 
 
 def program_environment() -> dict[str, str]:
-    """Return an environment in which `python -m cloudgrpc` runs this checkout from any working folder."""
-    # With PYTHONSAFEPATH, Python does not import a folder named cloudgrpc or grpc from the working folder.
+    """Return an environment in which `python -m cloudgrpc` runs this checkout from any working directory."""
+    # PYTHONSAFEPATH stops Python from importing a folder named cloudgrpc or grpc from the working directory.
     return {**os.environ, "PYTHONPATH": _joined(ROOT), "PYTHONSAFEPATH": "1"}
 
 
@@ -128,7 +128,7 @@ def _is_ready(flavour: str) -> bool:
 
 
 def _wanted(flavour: str) -> dict[str, str]:
-    """Return what cloudgrpc-setup.json must contain: digests of the lock files, the path of .venv, and its Python."""
+    """Return the expected cloudgrpc-setup.json: the lock file digests, and the paths of .venv and its Python."""
     return {
         **{each: _digest(lock_of(each)) for each in FLAVOURS[: FLAVOURS.index(flavour) + 1]},
         # The scripts in .venv contain this path, so a moved checkout needs a new .venv.
@@ -142,7 +142,7 @@ def _digest(path: Path) -> str:
 
 
 def lock_of(flavour: str) -> Path:
-    """Return the lock file of a flavour. It lists every package with its version and the digests of its files."""
+    """Return the path of a flavour's lock file, which lists every package with its version and hashes."""
     return ROOT / "scripts" / "locks" / f"{flavour}.txt"
 
 
@@ -151,13 +151,13 @@ def _set_up(flavour: str, lock: int) -> None:
     if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
         _make_venv(lock)
     installed = {pin for each in FLAVOURS if _is_ready(each) for pin in pins(each)}
-    # If the following steps are interrupted, UNFINISHED remains, and the next start creates .venv again.
+    # If the following steps are interrupted, `UNFINISHED` is left behind and the next run recreates .venv.
     UNFINISHED.touch()
     STAMP.unlink(missing_ok=True)
     # -I ignores PYTHONPATH. Otherwise pip would treat the packages in it as installed.
     pip = [str(PYTHON), "-I", "-m", "pip", "--disable-pip-version-check", "--no-input"]
-    # --no-deps is for pip 23.2 and older. They request the newest version of a package with an extra, even if it is
-    # pinned.
+    # --no-deps works around pip 23.2 and older, which request the newest version of a package with an extra even if
+    # it's pinned.
     pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_of(flavour))]
     if flavour == "dev":
         # Compiling takes half of pip's time, and the tests import few of these modules.
@@ -172,14 +172,15 @@ def _set_up(flavour: str, lock: int) -> None:
 
 
 def pins(flavour: str) -> list[str]:
-    """Return the requirements of a lock file, each with its digests."""
+    """Return the requirements in a flavour's lock file, each with its hashes."""
     return re.findall(r"(?m)^\w.*", lock_of(flavour).read_text(encoding="utf-8").replace("\\\n", ""))
 
 
 def _fetch_wheels(pip: list[str], wanted: list[str], folder: Path, lock: int) -> bool:
-    """Download with several pips at once, because one spends most of its time on reading the index with one core.
+    """Download wheels with several pip processes, and return whether all downloads succeeded.
 
-    Return whether all wheels have arrived. If not, the installation uses the index, and reports what is wrong.
+    A single pip spends most of its time reading the index on one core. If a download fails, the installation falls back
+    to the index and reports the error itself.
     """
     from concurrent.futures import ThreadPoolExecutor
 
@@ -199,10 +200,10 @@ def _fetch_wheels(pip: list[str], wanted: list[str], folder: Path, lock: int) ->
 
 
 def _is_outdated() -> bool:
-    """Return whether .venv was set up for another path, another Python or other lock files.
+    """Return whether .venv was set up for a different path, Python or set of lock files.
 
-    Such a .venv must be created again, because pip would not remove packages that the lock files no longer contain.
-    Without cloudgrpc-setup.json, return False.
+    If so, .venv must be recreated, because pip wouldn't remove packages that are no longer in the lock files. Return
+    False if cloudgrpc-setup.json is missing.
     """
     try:
         stamp = json.loads(STAMP.read_text(encoding="utf-8"))
@@ -217,8 +218,8 @@ def _make_venv(lock: int) -> None:
     shutil.rmtree(VENV, ignore_errors=True)
     VENV.mkdir(exist_ok=True)
     UNFINISHED.touch()
-    # If this runs in another virtual environment, use that environment's base Python. Otherwise .venv would depend on
-    # it.
+    # When running inside another virtual environment, use its base Python so that .venv doesn't depend on that
+    # environment.
     command = [_base_python(), "-m", "venv", str(VENV)]
     _run(command, "python -m venv failed", lock)
 
@@ -232,9 +233,9 @@ def _base_python() -> str:
 
 
 def _run(command: list[str], failure: str, lock: int) -> None:
-    """Run a command, and end the program if it fails.
+    """Run a command, and exit if it fails.
 
-    The command inherits the lock. So if this process is killed, the next start still waits until the command has ended.
+    The command inherits the lock, so even if this process is killed, the next run waits for the command to finish.
     """
     ran = subprocess.run(
         command,
@@ -252,7 +253,7 @@ def _run(command: list[str], failure: str, lock: int) -> None:
 
 
 def _advice(output: str) -> str:
-    """Return the cause of a failed installation and what to do about it. Return "" if the cause is unknown."""
+    """Return the cause of a failed installation and how to fix it, or "" if the cause is unknown."""
     full = [folder for folder in (str(ROOT), tempfile.gettempdir()) if shutil.disk_usage(folder).free < FULL_BYTES]
     if full or "No space left on device" in output:
         return f"The disk is full: free 1 GB in {' and in '.join(full) or ROOT}.\n"
@@ -268,8 +269,8 @@ def _advice(output: str) -> str:
 def _lock() -> Iterator[int]:
     """Hold a lock, so that only one process installs packages at a time.
 
-    The checkout's folder is locked, because .venv may be deleted, and a separate lock file would remain. Windows cannot
-    lock a folder, so there it is a byte far beyond the end of this file.
+    We lock the checkout folder, because .venv may be deleted and a separate lock file would be left behind. Windows
+    can't lock a folder, so there we lock a byte far beyond the end of this file.
     """
     lock = os.open(__file__ if IS_WINDOWS else ROOT, os.O_RDONLY)
     try:

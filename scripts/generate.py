@@ -1,6 +1,7 @@
-"""Generate cloudgrpc/pb from proto/, with types. With `--check`, only report whether the committed code is up to date.
+"""Generate cloudgrpc/pb and its type stubs from proto/. With `--check`, only report whether the code is up to date.
 
-The digest of the proto file is written to cloudgrpc/pb/__init__.py. So a start can detect outdated code without protoc.
+The proto file's digest is written to cloudgrpc/pb/__init__.py, so that outdated code can be detected at start-up
+without protoc.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ OPENING = '"""Generated from proto/ by scripts/generate.py; never edited."""\n\n
 
 
 def generate(target: Path) -> None:
-    """Generate the package cloudgrpc/pb in the folder `target`."""
+    """Generate the cloudgrpc/pb package under `target`."""
     (target / PACKAGE).mkdir(parents=True, exist_ok=True)
     scripts = environment.VENV / "bin"
     plugins = [f"--plugin=protoc-gen-{name}={scripts / f'protoc-gen-{name}'}" for name in ("mypy", "mypy_grpc")]

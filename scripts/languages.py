@@ -1,4 +1,4 @@
-"""Bring the `.po` files in cloudgrpc/languages up to date with the source, check them, or start a new language."""
+"""Update the `.po` files in cloudgrpc/languages from the source, check them, or add a new language."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from messages import Source
     from po_files import Language
 
-# Every change brings its translation into these languages. The others follow when their translators have time.
+# The languages that every change must be translated into. The others catch up when their translators have time.
 COMPLETE = ("fr",)
 
 
 def sources() -> list[Source]:
-    """Return every use of a message."""
+    """Return every occurrence of a translatable message."""
     import messages
     import page_messages
 
@@ -34,7 +34,7 @@ def update(language: Language, *, keeps_obsolete: bool = True) -> None:
 
 
 def check(language: Language) -> list[str]:
-    """Return a line for each fault of a language."""
+    """Return one line for each problem in a language's translations."""
     must_be_complete = language.folder.name in COMPLETE
     faults = list(language.faults(must_be_complete=must_be_complete))
     if must_be_complete:
@@ -53,7 +53,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def main(words: list[str]) -> int:
-    # These modules need the packages of the environment, which the Python that starts this script may lack.
+    # These modules need packages from .venv, which the Python that launched this script may not have.
     from cloudgrpc.languages import folders
     from po_files import Language
 

@@ -1,11 +1,11 @@
-"""`python3 scripts/lock.py`: pins the packages that pyproject.toml requires, for all platforms, in scripts/locks.
+"""Pin the dependencies from pyproject.toml, for all platforms, in scripts/locks.
 
-    scripts/lock.py              keep the versions that still fit
-    scripts/lock.py --upgrade    take the newest versions that fit
-    scripts/lock.py --check      only report whether the files fit pyproject.toml; needs no network
+    scripts/lock.py              keep the versions that still meet the requirements
+    scripts/lock.py --upgrade    use the newest versions that meet the requirements
+    scripts/lock.py --check      only report whether the files match pyproject.toml; works offline
 
-scripts/environment.py installs run.txt, build.txt and dev.txt from there, and checks their digests. Each includes the
-packages of those before it. The files name no registry, so that each machine uses its own.
+scripts/environment.py installs run.txt, build.txt and dev.txt from there, and verifies their hashes. Each file includes
+the packages of the previous ones. The files don't specify a package index, so each machine uses its own.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ HEAD = "# Made by scripts/lock.py of these requirements, sha256 {digest}\n"
 
 
 def head_of(flavour: str) -> str:
-    """Return the line with which the lock file of a flavour must begin. It contains a digest of the requirements."""
+    """Return the expected first line of a flavour's lock file, which contains a digest of the requirements."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     wanted = [project["requires-python"], *project["dependencies"]]
     for extra in _extras(flavour):

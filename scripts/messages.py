@@ -1,4 +1,4 @@
-"""Extract the messages to translate from the Python code, the links' templates and the entries of catalogues."""
+"""Extract translatable messages from the Python code, the public link templates and the catalogue entries."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ PACKAGE = ROOT / "cloudgrpc"
 CUSTOMERS = "customers"
 OPERATORS = "operators"
 
-# Only operators read the messages of these parts of the package.
+# The parts of the package whose messages only admins see.
 OPERATORS_CODE = (
     *("admin", "cli.py", "doctor", "export", "servers", "setup", "shell", "terminal"),
     *("actions/monitoring", "config", "core/database", "core/monitoring", "core/nodes", "text/reasons.py"),
 )
 
-# These calls take a message. The number says how many of their first arguments are English.
+# The calls that take a message, each with the number of leading arguments that are English text.
 KEYWORDS = {"tr": 1, "trn": 2, "Message": 1, "Phrase": 1}
 CALL = re.compile(rf"\b({'|'.join(KEYWORDS)})\(")
 COMMENT = "# Translators: "
@@ -42,7 +42,10 @@ DECLARES_ENTRIES = re.compile(r"^    shown_in\b", re.MULTILINE)
 
 @dataclass(frozen=True)
 class Source:
-    """One use of a message. If it has a `plural`, `english` is the singular. `path` is relative to the repository."""
+    """One occurrence of a message.
+
+    If it has a `plural`, `english` is the singular. `path` is relative to the repository root.
+    """
 
     english: str
     path: str
@@ -50,12 +53,13 @@ class Source:
     plural: str = ""
     context: str = ""
     comment: str = ""
-    # The English also serves logs and programs, so a translation may leave out facts that people do not need.
+    # Whether a translation may omit placeholders that users don't need, because the English text is also meant for logs
+    # and programs.
     may_omit_facts: bool = False
 
 
 def in_package() -> Iterator[Source]:
-    """Yield the messages of everything but the page."""
+    """Yield all messages except the web app's."""
     for path in sorted(PACKAGE.rglob("*.py")):
         code = path.read_text(encoding="utf-8")
         if CALL.search(code):
@@ -69,7 +73,7 @@ def in_package() -> Iterator[Source]:
 
 
 def in_python(code: str, path: Path) -> Iterator[Source]:
-    """Yield the messages of a module. Babel's own extractor cannot read a context that is passed by name."""
+    """Yield a module's messages. Babel's own extractor can't read a context passed as a keyword argument."""
     is_for_operators = any(path.is_relative_to(PACKAGE / part) for part in OPERATORS_CODE)
     lines = code.split("\n")
     calls = [node for node in ast.walk(ast.parse(code)) if isinstance(node, ast.Call)]
@@ -83,7 +87,7 @@ def in_python(code: str, path: Path) -> Iterator[Source]:
         yield Source(
             english=texts[0],
             path=_relative(path),
-            # Phrases come from lower layers, for an error in the terminal or for the weekly report.
+            # Phrases come from lower layers, and appear in terminal errors or the weekly report.
             audience=OPERATORS if is_for_operators or name == "Phrase" else CUSTOMERS,
             plural="".join(texts[1:]),
             context=keywords.get("context", ""),
@@ -92,7 +96,7 @@ def in_python(code: str, path: Path) -> Iterator[Source]:
 
 
 def entry_translations(base: type[Entry], code: str, shown_in: Shown) -> dict[str, dict[str, Any]]:
-    """Return the translated templates of a catalogue's entries by their codes, for the page."""
+    """Return a catalogue's translated templates for the web app, keyed by entry code."""
     translations = languages.load(code)
     found = {}
     for entry_code, entry in base.entries().items():
@@ -122,7 +126,7 @@ def _in_template(path: Path) -> Iterator[Source]:
 
 
 def _entries(base: type[Entry]) -> list[type[Entry]]:
-    """Return the translated entries of all catalogues. `Entry.entries` would lose those that share a code."""
+    """Return the translatable entries of all catalogues. `Entry.entries` would drop those that share a code."""
     found = [base] if base.shown_in and hasattr(base, "code") else []
     for subclass in sorted(base.__subclasses__(), key=lambda subclass: subclass.__module__):
         found += _entries(subclass)

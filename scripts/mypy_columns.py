@@ -1,10 +1,11 @@
-"""Let mypy report an unknown column in an UPDATE or INSERT. This is a plugin, which `pyproject.toml` loads.
+"""A mypy plugin, loaded by `pyproject.toml`, that reports unknown columns in an UPDATE or INSERT.
 
-peewee takes columns as keywords, as in `Entry.update(name="a")`, and its types accept any keyword. So a misspelt or
-renamed column would fail only when that line runs. The plugin compares each keyword with the fields of the model.
+peewee takes columns as keyword arguments, as in `Entry.update(name="a")`, and its type hints accept any keyword. A
+misspelt or renamed column would therefore only fail at run time. This plugin checks each keyword against the model's
+fields.
 
-An update must name its columns where mypy can see them: as keywords, as `**` of a TypedDict or of `asdict(…)`, or as
-the keys of a dictionary of the type `Columns`, such as `{Entry.name: "a"}`. The plugin refuses any other mapping.
+An update must name its columns where mypy can see them: as keywords, by unpacking a TypedDict or `asdict(...)` with
+`**`, or as the keys of a `Columns` dictionary such as `{Entry.name: "a"}`. The plugin rejects any other mapping.
 """
 
 from __future__ import annotations
@@ -43,12 +44,12 @@ class ColumnsPlugin(Plugin):
 
 
 def plugin(_version: str) -> type[Plugin]:
-    """Return the plugin. mypy looks for a function of this name."""
+    """Return the plugin class. mypy looks this function up by name."""
     return ColumnsPlugin
 
 
 def _check_update(call: MethodContext) -> Type:
-    """Check `Entry.update(…)`."""
+    """Check `Entry.update(...)`."""
     if table := _table_of(call.type):
         _check_keywords(call, table, allows_any_mapping=False)
         for dictionary in call.args[0]:
@@ -58,14 +59,14 @@ def _check_update(call: MethodContext) -> Type:
 
 
 def _check_insert(call: MethodContext) -> Type:
-    """Check `Entry.insert(…)` and `Entry.create(…)`."""
+    """Check `Entry.insert(...)` and `Entry.create(...)`."""
     if table := _table_of(call.type):
         _check_keywords(call, table, allows_any_mapping=True)
     return call.default_return_type
 
 
 def _check_update_row(call: FunctionContext) -> Type:
-    """Check `update_row(Entry.entry_id, …)`, whose table stands before the dot of its first argument."""
+    """Check `update_row(Entry.entry_id, ...)`, taking the table from before the dot in the first argument."""
     match call.args[0]:
         case [MemberExpr(expr=RefExpr(node=TypeInfo() as table))]:
             _check_keywords(call, table, allows_any_mapping=False)
@@ -75,7 +76,7 @@ def _check_update_row(call: FunctionContext) -> Type:
 
 
 def _check_insert_row(call: FunctionContext) -> Type:
-    """Check `insert_row(Entry, …)`."""
+    """Check `insert_row(Entry, ...)`."""
     for first_argument in call.arg_types[0]:
         if table := _table_of(first_argument):
             _check_keywords(call, table, allows_any_mapping=True)
@@ -83,7 +84,7 @@ def _check_insert_row(call: FunctionContext) -> Type:
 
 
 def _check_keywords(call: FunctionContext | MethodContext, table: TypeInfo, *, allows_any_mapping: bool) -> None:
-    """Check the arguments that reach the last parameter of the call, which is its `**columns`."""
+    """Check the arguments passed to the call's last parameter, `**columns`."""
     names: list[str] = []
     for keyword, argument in zip(call.arg_names[-1], call.args[-1], strict=True):
         if keyword is not None:
@@ -98,7 +99,7 @@ def _check_keywords(call: FunctionContext | MethodContext, table: TypeInfo, *, a
 
 
 def _keys_of(mapping: Expression, api: CheckerPluginInterface) -> list[str] | None:
-    """Return the keys of the expression behind `**`, or None if they are known only when the program runs."""
+    """Return the keys of the expression after `**`, or None if they're only known at run time."""
     match mapping:
         case CallExpr(callee=RefExpr(fullname="dataclasses.asdict"), args=[argument]):
             record = get_proper_type(api.get_expression_type(argument))
@@ -109,7 +110,7 @@ def _keys_of(mapping: Expression, api: CheckerPluginInterface) -> list[str] | No
 
 
 def _table_of(class_type: Type) -> TypeInfo | None:
-    """Return the model if this is the type of a model's class, and None for any other type."""
+    """Return the model if `class_type` is the type of a model class, otherwise None."""
     match get_proper_type(class_type):
         case CallableType() | Overloaded() as constructor if constructor.is_type_obj():
             found = constructor.type_object()
@@ -121,7 +122,7 @@ def _table_of(class_type: Type) -> TypeInfo | None:
 
 
 def _is_column(table: TypeInfo, name: str) -> bool:
-    """Return whether peewee accepts this name. It knows the foreign key `account` also as `account_id`."""
+    """Return whether peewee accepts this column name. A foreign key `account` can also be called `account_id`."""
     if _has_field(table, name, "peewee.Field"):
         return True
     return _has_field(table, name.removesuffix("_id"), "peewee.ForeignKeyField")
@@ -133,10 +134,10 @@ def _has_field(table: TypeInfo, name: str, field_class: str) -> bool:
 
 
 def _has_fields_as_keys(dictionary: Expression, api: CheckerPluginInterface) -> bool:
-    """Return False if the keys may be strings. A key such as `Entry.name` is checked as any attribute is."""
+    """Return False if the keys may be strings. mypy checks a key such as `Entry.name` like any attribute."""
     if isinstance(dictionary, DictExpr):
-        # The keys are checked one by one, because mypy infers `object` for fields of different types.
-        # An item without a key is `**` of another dictionary.
+        # Check the keys one by one, because mypy infers `object` for fields of different types. An item without a key
+        # is another dictionary unpacked with `**`.
         return all(
             _is_instance(api.get_expression_type(key), "peewee.Field") if key else _has_fields_as_keys(value, api)
             for key, value in dictionary.items

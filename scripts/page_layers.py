@@ -1,4 +1,4 @@
-"""Check the imports of cloudgrpc/web/src against the layers of the page, and print each one that breaks a rule."""
+"""Check the imports in cloudgrpc/web/src against the web app's layers, and print any violations."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ SOURCES = Path(__file__).resolve().parents[1] / "cloudgrpc" / "web" / "src"
 # The lowest layer comes first.
 LAYERS = ("lib", "ui", "features", "app")
 
-# The console has the same layers, and also uses the drive's lib and ui.
+# The admin console has the same layers, and also uses the web app's lib and ui.
 CONSOLE = "admin"
 
 SHARED = ("lib", "ui")
 
-# Others may import only these modules of a feature.
+# The only modules of a feature that other code may import.
 PUBLIC = ("index.ts", "later.ts")
 
 START = "app/main.tsx"
@@ -32,7 +32,7 @@ Graph = Mapping[str, set[str]]
 
 
 class Position(NamedTuple):
-    """Where a module lies. `feature` is the folder of its feature, or "" outside of features."""
+    """A module's place in the layers. `feature` is its feature's folder, or "" if it isn't in a feature."""
 
     is_console: bool
     layer: str
@@ -51,7 +51,7 @@ def imports(module: str, text: str) -> set[str]:
 
 
 def violations(modules: Mapping[str, str]) -> Iterator[str]:
-    """Yield a sentence for each broken rule. `modules`: the source text by its path."""
+    """Yield a message for each violation. `modules` maps each path to its source code."""
     graph = {module: imports(module, text) for module, text in modules.items()}
     features: dict[str, set[str]] = {}
     for module, imported in sorted(graph.items()):

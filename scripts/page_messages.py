@@ -1,7 +1,7 @@
-"""Extract the messages to translate from the page's TypeScript.
+"""Extract translatable messages from the web app's TypeScript.
 
-Babel's extractor for JavaScript takes an apostrophe in JSX for the start of a string, and knows no choice between two
-texts. So this module finds the calls by their names, and reads only their arguments.
+Babel's JavaScript extractor mistakes an apostrophe in JSX for the start of a string, and can't handle a conditional
+that chooses between two texts. Instead, this module finds the calls by name and parses only their arguments.
 """
 
 from __future__ import annotations
@@ -18,18 +18,19 @@ if TYPE_CHECKING:
 
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
 
-# The functions of lib/messages.ts, with the field of `Source` that each of their arguments gives.
+# The marker functions in lib/messages.ts, with the `Source` field that each argument maps to.
 MARKERS = {"msg": ("english",), "plural": ("english", "plural"), "inContext": ("context", "english")}
 
 CALL = re.compile(rf"(?<![\w$`])(?<![\w)]\.)(t|{'|'.join(MARKERS)})\(")
 LEXEME = re.compile(r""" "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])*' | \w+ | \?[?.] | \S """, re.VERBOSE)
 
-# A note stands on the line above its message, as `// Translators: …` or in JSX as `{/* Translators: … */}`.
+# A translator note goes on the line above its message, as `// Translators: ...` or in JSX as `{/* Translators: ...
+# */}`.
 COMMENT = " Translators: "
 
 
 def messages() -> Iterator[Source]:
-    """Yield every use of a message in the drive's page and in the console."""
+    """Yield every occurrence of a message in the web app and the admin console."""
     for path in sorted(SOURCES.rglob("*.ts*")):
         if not path.stem.endswith("_test"):
             audience = OPERATORS if path.is_relative_to(SOURCES / "admin") else CUSTOMERS
@@ -37,7 +38,7 @@ def messages() -> Iterator[Source]:
 
 
 def in_typescript(code: str, path: str, audience: str) -> Iterator[Source]:
-    """Yield the messages of a module. Exit if a call's text is computed, because no translator would ever see it."""
+    """Yield a module's messages. Exit if a call's text isn't a literal, as translators would never see it."""
     for call in CALL.finditer(code):
         lines_above = code[: call.start()].split("\n")[:-1]
         comment = "".join(lines_above[-1:]).partition(COMMENT)[2].removesuffix(" */}")
@@ -51,14 +52,14 @@ def in_typescript(code: str, path: str, audience: str) -> Iterator[Source]:
 
 
 def _texts(function: str, arguments: list[list[str]]) -> list[dict[str, str]]:
-    """Return the texts of each message that a call names. A marker inside `t` is found as a call of its own."""
+    """Return the texts of each message in a call. A marker nested inside `t` is matched as a separate call."""
     if function in MARKERS:
         return [dict(zip(MARKERS[function], map(_literal, arguments), strict=True))]
     return [{"english": _literal(branch)} for branch in _branches(arguments[0]) if branch[0] not in MARKERS]
 
 
 def _arguments(code: str, start: int) -> list[list[str]]:
-    """Return the lexemes of each argument of a call, without those inside further brackets."""
+    """Return the lexemes of each argument of a call, skipping anything inside nested brackets."""
     arguments: list[list[str]] = [[]]
     depth = 0
     for match in LEXEME.finditer(code, start):
@@ -91,6 +92,6 @@ def _branches(lexemes: list[str]) -> list[list[str]]:
 
 
 def _literal(lexemes: list[str]) -> str:
-    """Return the value of a single string. Raises: ValueError."""
+    """Return the value of a single string literal. Raises: ValueError."""
     [lexeme] = lexemes
     return str(json.loads(lexeme))

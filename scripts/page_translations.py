@@ -1,7 +1,7 @@
-"""Compile each language's `.po` files into the small modules that the page loads, beside the bundles in a folder.
+"""Compile each language's `.po` files into small modules for the web app, written next to its bundles.
 
-A language is split like the code, so that a first visit pays only for the messages of the first screens. A message
-belongs to a part if its English is in one of the part's bundles.
+Translations are split the same way as the code, so a first visit only downloads the messages for the first screens. A
+message belongs to a part if its English text appears in one of that part's bundles.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ from messages import CUSTOMERS, Source, entry_translations
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-# A translation is a text, or its forms by plural category.
+# A string, or plural forms keyed by plural category.
 Translation = str | dict[str, str]
 
-# The server's catalogues, with the names that lib/catalogue.ts knows them by.
+# The server's catalogues, with their names in lib/catalogue.ts.
 ERRORS: dict[type[Entry], str] = {CloudError: "error", FieldFault: "fault", Size: "fault"}
 REPORTS: dict[type[Entry], str] = {
     Concern: "concern",
@@ -41,10 +41,11 @@ REPORTS: dict[type[Entry], str] = {
     Attention: "payment",
 }
 
-# The bundler writes a letter outside ASCII as \xE9 or \u2019.
+# The bundler escapes non-ASCII characters, as in \xE9 or \u2019.
 ESCAPE = re.compile(r"\\(x[0-9A-F]{2}|u[0-9A-F]{4})")
 
-# Every plural category of whole numbers has one of these. 0 comes late, because rules disagree about it most often.
+# Sample counts that cover every plural category for whole numbers. 0 comes late, because it's where plural rules most
+# often disagree.
 SAMPLE_COUNTS = (*range(1, 200), 0, 1_000_000)
 
 FNV_OFFSET = 0x811C9DC5
@@ -52,7 +53,7 @@ FNV_PRIME = 0x01000193
 
 
 def write(folder: Path) -> None:
-    """Write messages-LANGUAGE-PART.js for each language but English."""
+    """Write messages-LANGUAGE-PART.js for each language except English."""
     messages_by_part = _split(folder)
     for code in languages.available():
         if code == languages.ENGLISH:
@@ -67,7 +68,7 @@ def write(folder: Path) -> None:
 
 
 def key_of(source: Source) -> str:
-    """Return the hash FNV-1a of a message, as `keyOf` in lib/messages.ts does."""
+    """Return a message's FNV-1a hash. Must match `keyOf` in lib/messages.ts."""
     value = FNV_OFFSET
     for letter in f"{source.context}|{source.english}":
         value = (value ^ ord(letter)) * FNV_PRIME % 2**32
@@ -98,7 +99,7 @@ def _check_keys(sources: list[Source]) -> None:
 
 
 def _bundled(sources: list[Source], *bundles: Path) -> list[Source]:
-    """Return the messages whose English is a string in these bundles."""
+    """Return the messages whose English text appears as a string literal in these bundles."""
     code = "".join(path.read_text(encoding="utf-8") for path in bundles)
     unescaped = ESCAPE.sub(lambda escape: chr(int(escape[1][1:], 16)), code)
     return [source for source in sources if any(f"{quote}{source.english}{quote}" in unescaped for quote in "\"'`")]
@@ -126,7 +127,7 @@ def _entries(code: str, catalogues: Mapping[type[Entry], str], shown_in: Shown) 
 
 
 def _by_category(code: str, forms: Sequence[str]) -> dict[str, str]:
-    """Name gettext's numbered plural forms as `Intl.PluralRules` does. A form that equals "other" is left out."""
+    """Map gettext's numbered plural forms to `Intl.PluralRules` categories, omitting repeats of "other"."""
     named: dict[str, str] = {}
     for count in SAMPLE_COUNTS:
         index = min(languages.load(code).plural_index(count), len(forms) - 1)

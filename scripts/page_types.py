@@ -1,7 +1,7 @@
-"""Print TypeScript types for the calls of the page and for the catalogues, and the calls that it may repeat.
+"""Print TypeScript types for the web app's RPCs and the catalogues, and list the RPCs that are safe to retry.
 
-They describe the JSON mapping of protobuf: names in lowerCamelCase, 64-bit numbers as text. Every field is optional,
-because an answer leaves out default values. The session token and the admin key are left out: cookies carry them.
+The types follow protobuf's JSON mapping: lowerCamelCase names, and 64-bit numbers as strings. Every field is optional,
+because responses omit default values. The session token and admin key are left out, because they're sent in cookies.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ SERVICES = (
     "PaymentService",
     "UploadService",
 )
-# The catalogues by the names of their types, which map each code to its facts.
+# The catalogues, keyed by TypeScript type name. Each type maps an entry's code to its facts.
 CATALOGUES: dict[str, type[Entry]] = {
     "Concerns": Concern,
     "FieldFaults": FieldFault,
@@ -52,7 +52,7 @@ OPENING = "// Generated from the proto by scripts/page.py; never edited.\n\n"
 
 
 def page_types() -> str:
-    """Return the module rpc_types.ts, not formatted."""
+    """Return the unformatted source of rpc_types.ts."""
     methods = {name_of(method): method for service in SERVICES for method in _unary(service)}
     messages: dict[str, Descriptor] = {}
     admin = cloud_storage_pb2.DESCRIPTOR.services_by_name["AdminService"].methods
@@ -78,7 +78,7 @@ def page_types() -> str:
 
 
 def _of_kind(kind: str) -> str:
-    """Return the endings and the MIME types of pictures or of videos."""
+    """Return the file extensions and MIME types for pictures or for videos."""
     return " ".join(word for word, one in (media.ENDINGS | media.TYPES).items() if one == kind)
 
 
@@ -118,7 +118,7 @@ def _unary(service: str) -> list[MethodDescriptor]:
 def _collect(message: Descriptor, into: dict[str, Descriptor]) -> None:
     if message.name in into:
         return
-    # A map becomes a Record, so its entry needs no type. The message of its values does.
+    # A map becomes a Record, so only its value message needs a type, not the map entry itself.
     if not message.GetOptions().map_entry:
         into[message.name] = message
     for field in message.fields:
@@ -143,7 +143,7 @@ def _single(field: FieldDescriptor) -> str:
         return field.message_type.name
     if field.cpp_type == FieldDescriptor.CPPTYPE_BOOL:
         return "boolean"
-    # bytes travel as Base64.
+    # Bytes fields are sent as Base64 strings.
     return "string" if field.cpp_type in LONG | {FieldDescriptor.CPPTYPE_STRING} else "number"
 
 

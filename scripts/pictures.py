@@ -1,7 +1,7 @@
-"""Retake the pictures of the README, the manual and the page's guide from the running program.
+"""Retake the screenshots for the README, the manual and the in-app guide.
 
-It starts temporary drives with sample data. It needs Chromium and Android's font (Debian: apt install chromium
-fonts-roboto-unhinted). Look at each picture before you commit it.
+This starts temporary clusters with sample data. It needs Chromium and the Android font (Debian: apt install chromium
+fonts-roboto-unhinted). Check each screenshot before you commit it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def take(group: str, scratch: Path) -> None:
-    # These modules need the packages of .venv.
+    # These modules need packages from .venv.
     from screenshots import demo, guide, readme, terminal
     from support.clients.browser_tab import launched
 

@@ -1,6 +1,6 @@
-"""Merge the messages of the source into a language's `.po` files, as gettext's msgmerge does, and check them.
+"""Merge the source messages into a language's `.po` files, like gettext's msgmerge, and check the translations.
 
-The files have neither dates nor line numbers, so they change only when a message does.
+The files contain no dates or line numbers, so they only change when a message does.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
     from messages import Source
 
-# A message is identified by its context and its English.
+# A message is identified by its context and its English text.
 Key = tuple[str, str]
 
-# The page turns tags such as <link>…</link> into elements.
+# The web app turns tags such as <link>...</link> into elements.
 TAG = re.compile(r"</?\w+>")
 
 HEADER = r"""# The texts that the {audience} of CloudGrpc read. See "Translating" in docs/CONTRIBUTING.md.
@@ -44,7 +44,7 @@ msgstr ""
 
 
 class Language:
-    """The translations in a language's folder, and the messages that the source wants translated."""
+    """The translations in a language's folder, together with the source messages to translate."""
 
     def __init__(self, folder: Path, sources: Iterable[Source]) -> None:
         """Read the folder's files, if it has any. Raises: ValueError."""
@@ -54,7 +54,7 @@ class Language:
             self.uses[source.context, source.english].append(source)
 
         catalogs = [translations.read(path) for path in sorted(folder.glob("*.po"))]
-        # A new language gets its plural rule from Babel. After that, the header of customers.po decides.
+        # A new language gets its plural rule from Babel. After that, the rule comes from the header of customers.po.
         self._header = catalogs[0] if catalogs else Catalog(locale=folder.name)
 
         obsolete = [message for catalog in catalogs for message in catalog.obsolete.values()]
@@ -62,14 +62,14 @@ class Language:
         self.translated = {key_of(message): message for message in obsolete + current if any(forms_of(message.string))}
 
     def files(self, *, keeps_obsolete: bool = True) -> dict[Path, str]:
-        """Return what each file should contain. A message that any customer reads goes into the customers' file."""
+        """Return each file's expected content. Any message that customers can see goes into customers.po."""
         catalogs = {CUSTOMERS: Catalog(), OPERATORS: Catalog()}
         for key, uses in self.uses.items():
             audience = CUSTOMERS if any(use.audience == CUSTOMERS for use in uses) else OPERATORS
             message = self._merged(key)
             catalogs[audience][message.id] = message
 
-        # When the English of a message changes, its translator can start from the former translation.
+        # Keep obsolete translations, so that translators have a starting point when the English text changes.
         if keeps_obsolete:
             for key in sorted(self.translated.keys() - self.uses.keys()):
                 catalogs[OPERATORS].obsolete[key] = self.translated[key]
@@ -82,7 +82,7 @@ class Language:
                 yield path
 
     def faults(self, *, must_be_complete: bool) -> Iterator[str]:
-        """Yield a line for each broken translation. In a complete language, a missing or fuzzy one counts, too."""
+        """Yield a line for each broken translation, and for missing or fuzzy ones if `must_be_complete` is set."""
         for key, uses in self.uses.items():
             message = self._merged(key)
             is_finished = all(forms_of(message.string)) and not message.fuzzy
@@ -92,7 +92,7 @@ class Language:
                 yield f"{self.folder.name}: {uses[0].english!r} of {uses[0].path} {fault}"
 
     def _merged(self, key: Key) -> Message:
-        """Return a message of the source with its translation, which becomes fuzzy if the English plural changed."""
+        """Return a source message with its translation, marked fuzzy if the English plural has changed."""
         context, english = key
         uses = self.uses[key]
         plural = max(use.plural for use in uses)
@@ -108,7 +108,7 @@ class Language:
         message.string = forms[: self._header.num_plurals] if plural else forms[0]
         message.user_comments = known.user_comments
 
-        # This also drops the flags that Babel guesses, with which editors would take "5% of" for a placeholder.
+        # This also drops the flags that Babel guesses, which would make editors mistake "5% of" for a placeholder.
         is_outdated = known.fuzzy or forms_of(known.id) != forms_of(message.id)
         message.flags = {"fuzzy"} if is_outdated else set()
         return message
@@ -132,7 +132,7 @@ def _content(catalog: Catalog) -> list[tuple[object, ...]]:
 
 
 def _reading_order(source: Source) -> tuple[bool, bool, bool, str]:
-    """Put the screens first and the rare errors last, so that half a translation is already useful."""
+    """Sort screens first and rare errors last, so that even a half-finished translation is useful."""
     is_error = source.path.startswith("cloudgrpc/errors/")
     is_screen = source.path.startswith("cloudgrpc/web/")
     return source.audience != CUSTOMERS, is_error, not is_screen, source.path
@@ -145,7 +145,7 @@ def _other_tags(message: Message) -> str:
 
 
 def _omission(message: Message, uses: list[Source]) -> str:
-    """Name a placeholder of the English that the translation lacks, or return "". One plural form may lack some."""
+    """Describe a placeholder missing from the translation, or return "". It need only be in one plural form."""
     if all(use.may_omit_facts for use in uses):
         return ""
     wanted = placeholders.names_in(" ".join(forms_of(message.id)))

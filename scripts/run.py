@@ -1,7 +1,7 @@
-"""`python3 scripts/run.py ROLE …`: sets up what is missing, then becomes the program `cloudgrpc ROLE …`.
+"""Set up anything that's missing, then run `cloudgrpc ROLE ...`. Usage: `python3 scripts/run.py ROLE ...`.
 
-The working folder stays the same. The program looks there for config.toml and .env, and keeps its data there.
-For root, `setup` and `upgrade` first build a release.
+The working directory doesn't change: CloudGrpc looks for config.toml and .env there, and stores its data there. When
+run as root, `setup` and `upgrade` build a release first.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ import environment
 
 
 def install(words: list[str]) -> None:
-    """Build a release and run it, because a service cannot run a clone."""
+    """Build a release and run it, because a service can't run from a git clone."""
     environment.require_python()
-    # sudo keeps a strict umask, but the services' user must be able to read what is built.
+    # sudo preserves a strict umask, but the service user must be able to read the build.
     os.umask(0o022)
     needs = ["binutils", "python3-venv", "libpython3-dev"]
     if subprocess.run(["dpkg", "--status", *needs], capture_output=True, check=False).returncode:
@@ -30,7 +30,7 @@ def install(words: list[str]) -> None:
         command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *needs]
         quiet = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
         subprocess.run(command, env=quiet, stdout=subprocess.DEVNULL, check=False)
-    # The build's report is meant for developers. Its progress and its errors go to stderr.
+    # Hide the build summary, which is meant for developers. Progress and errors still go to stderr.
     with redirect_stdout(io.StringIO()):
         build.main(["--release", "--if-needed"])
     program = build.folder() / "cloudgrpc"
@@ -48,12 +48,12 @@ def main(words: list[str]) -> None:
         sys.exit(130)
     python = str(environment.PYTHON)
     command = [python, "-m", "cloudgrpc", *(words or ["--help"])]
-    # Windows cannot replace a process.
+    # Windows can't replace the current process with exec.
     if environment.IS_WINDOWS:
-        # Ctrl-C is meant for the program, which receives it, too.
+        # Ignore Ctrl-C here. The child process receives it too, and handles it.
         signal.signal(signal.SIGINT, lambda *_: None)
         sys.exit(subprocess.call(command, env=environment.program_environment()))
-    # Replace this process instead of starting a child, so that signals and the exit code are those of the program.
+    # Replace this process instead of starting a child, so that CloudGrpc gets signals directly and sets the exit code.
     os.execve(python, command, environment.program_environment())
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Unpack Debian 13's nextcloudcmd with its libraries into a folder, for tests/apps. Nothing is installed on this machine.
-# The packages come from the Debian mirror that apt is configured with. A folder that is already there is kept.
+# Unpack Debian 13's nextcloudcmd and its libraries into a folder for tests/apps, without installing anything on this
+# machine. The packages come from apt's configured Debian mirror. An existing folder is left as it is.
 set -euo pipefail
 folder=${TEST_SYNC_APP:-/var/tmp/cloudgrpc-sync-app}
 [ ! -x "$folder/nextcloudcmd" ] || exit 0

@@ -1,6 +1,6 @@
-"""Record the libraries that a build copies from the system, such as OpenSSL and SQLite, to notice their updates.
+"""Record the system libraries that a build bundles, such as OpenSSL and SQLite, so that updates can be detected.
 
-build.py builds again when one has changed. The executable carries the record, which `cloudgrpc doctor` reads.
+build.py rebuilds when one of them changes. The record is included in the executable, where `cloudgrpc doctor` reads it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ RECORD = ROOT / "build" / "system-libraries.json"
 
 
 def write(sources: Iterable[str], record: Path = RECORD) -> None:
-    """Record those of an executable's binary files that come neither from the locked packages nor from the build."""
+    """Record the executable's binary files that don't come from the locked packages or the build itself."""
     paths = [Path(source) for source in sorted(sources)]
     libraries = [
         {"path": str(path), "sha256": _sha256(path), "modified_s": int(path.stat().st_mtime)}
@@ -30,12 +30,12 @@ def write(sources: Iterable[str], record: Path = RECORD) -> None:
 
 
 def recorded_digest(record: Path = RECORD) -> str:
-    """Return a digest of the libraries as the last build has copied them."""
+    """Return a digest of the libraries as they were at the last build."""
     return _joined(library["sha256"] for library in json.loads(record.read_bytes()))
 
 
 def present_digest(record: Path = RECORD) -> str:
-    """Return the same digest of these libraries as the system has them now. Raises: OSError if one is gone."""
+    """Return a digest of the same libraries as they are now. Raises: OSError if one is missing."""
     return _joined(_sha256(Path(library["path"])) for library in json.loads(record.read_bytes()))
 
 

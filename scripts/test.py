@@ -1,12 +1,12 @@
-"""Set everything up, and then run the checks and the tests.
+"""Set everything up, then run the checks and tests.
 
-Without arguments, run the checks, the quick tests on SQLite, and one story for each topic against a real cluster. That
-takes less than five minutes on two cores. With topics, paths or other arguments of pytest, such as -k WORD, run only
-those tests, the slow ones included, and no checks.
+With no arguments, this runs the checks, the quick tests on SQLite, and one scenario per topic against a real cluster.
+That takes under five minutes on two cores. With topics, paths or other pytest arguments such as -k WORD, it runs only
+the selected tests, including slow ones, and skips the checks.
 
-A test that needs a program such as Chromium or rclone is skipped without it, unless the variable CI is set. The output
-of a check appears only if it fails. The last line is `N passed, N failed`, for checks and tests together, and the exit
-code is 1 if anything failed. However the run ends, its processes end with it.
+Tests that need a program such as Chromium or rclone are skipped if it's missing, unless the CI variable is set. A
+check's output is only shown if it fails. The last line is `N passed, N failed`, counting both checks and tests, and the
+exit code is 1 if anything failed. All child processes are stopped, however the run ends.
 """
 
 from __future__ import annotations
@@ -41,28 +41,28 @@ if TYPE_CHECKING:
 
 BIN = environment.VENV / "bin"
 EXECUTABLE_TESTS = ROOT / "tests" / "executable"
-# Rules of buf's standard set that the proto file breaks. They are excluded, because the API must not change.
+# Excludes the standard buf rules that the proto file breaks, because the API must not change.
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
-# What runs on Windows. The modules that it imports from the servers' side are not reported.
+# mypy arguments for the code that runs on Windows. Errors in the server modules that it imports aren't reported.
 WINDOWS_TYPES = """--platform win32 --cache-dir .mypy_cache/win32 --follow-imports silent -m environment -m run
     -p cloudgrpc.client -p cloudgrpc.shell -p cloudgrpc.library -p cloudgrpc.admin -p cloudgrpc.terminal
     -m cloudgrpc.cli -m cloudgrpc.trust.private_files -m cloudgrpc.setup.service_user -m cloudgrpc.network.rpc
     -m cloudgrpc.system.files -m cloudgrpc.system.console -m cloudgrpc.system.windows -m cloudgrpc.system.flushing
     -m cloudgrpc.system.shared_flush -m cloudgrpc.system.buffers"""
-# Tests wait half of the time, so each core can run two workers. Each has its own PostgreSQL and its own clusters.
+# Tests spend half their time waiting, so each core can run two workers. Each worker has its own PostgreSQL and
+# clusters.
 WORKERS = min(2 * (os.cpu_count() or 1), 4)
-# The tests of one file share a cluster, so one worker runs all of them. The slow files are listed first and start
-# first.
+# Tests in the same file share a cluster, so they all run on one worker. Slow files are listed first and start first.
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
 SLOWEST_TESTS = 20
 SLOWEST_FILES = 10
-LINES_OF_A_MODULE = 600  # longer modules are reported, because they may have two jobs
+LINES_OF_A_MODULE = 600  # longer modules are reported, as they may be doing two jobs
 
 
 def checks() -> dict[str, list[str]]:
-    """Return the command of each check by its name."""
+    """Return each check's command, keyed by name."""
     buf = str(BIN / "buf")
     proto = str(ROOT / "proto")
     deno = str(BIN / "deno")
@@ -84,7 +84,7 @@ def checks() -> dict[str, list[str]]:
         "page layers": [str(environment.PYTHON), "scripts/page_layers.py"],
         "page lint": [deno, "lint", *page],
         "page format": [deno, "fmt", "--check", *page],
-        "page tests": [deno, "test", "--no-check", *page],  # "page types" checks them, too
+        "page tests": [deno, "test", "--no-check", *page],  # "page types" already type-checks them
         "buf lint": [buf, "lint", proto, "--config", BUF_LINT],
         "dependencies": [str(environment.PYTHON), "-m", "deptry", "."],
         "lock files": [str(environment.PYTHON), "scripts/lock.py", "--check"],
@@ -107,7 +107,7 @@ def run_checks() -> Counter[str]:
 
 
 def long_modules() -> list[str]:
-    """Return the modules over `LINES_OF_A_MODULE` lines, with their lengths. They may have two jobs."""
+    """Return the modules longer than `LINES_OF_A_MODULE` lines, with their lengths."""
     written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")}
     lengths = {path: len(path.read_text(encoding="utf-8").splitlines()) for path in sorted(written)}
     return [
@@ -119,7 +119,7 @@ def long_modules() -> list[str]:
 
 def run_check(name: str, command: list[str]) -> tuple[bool, str]:
     started = time.perf_counter()
-    # buf reads its configuration from the working folder, and also searches it for proto files.
+    # buf reads its configuration from the working directory, and also searches there for proto files.
     folder = ROOT / "proto" if "--config" in command else ROOT
     ran = subprocess.run(
         command,
@@ -136,7 +136,7 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
 
 
 def needs_executable(word: str) -> bool:
-    """Return whether this argument of pytest selects tests of the executable."""
+    """Return whether this pytest argument selects any tests of the executable."""
     path = (ROOT / word.partition("::")[0]).resolve()
     return EXECUTABLE_TESTS.is_relative_to(path) or path.is_relative_to(EXECUTABLE_TESTS)
 
@@ -160,7 +160,8 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
         print(times_of_files(cases))
         print(times_of_topics(cases, topics.CI_BUDGETS_S if "--rest" in words else {}), flush=True)
     results = Counter(case.outcome for case in cases)
-    # A bad exit code without a failed test is a failure, too: pytest found no test, got a wrong argument, or crashed.
+    # A non-zero exit code with no failed tests is still a failure: pytest found no tests, got a bad argument, or
+    # crashed.
     if exit_code and not results["failed"]:
         print(f"pytest ended with exit code {exit_code}")
         results["failed"] += 1
@@ -168,10 +169,9 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
 
 
 def _wait(process: subprocess.Popen[bytes]) -> int:
-    """Wait until pytest has ended, even after Ctrl-C.
+    """Wait for pytest to exit, even after Ctrl-C.
 
-    Ctrl-C reaches pytest as well, which then stops its tests and prints its report. A second Ctrl-C ends pytest at
-    once.
+    pytest receives the Ctrl-C too, stops its tests and prints its report. A second Ctrl-C stops pytest immediately.
     """
     try:
         return process.wait()
@@ -181,7 +181,7 @@ def _wait(process: subprocess.Popen[bytes]) -> int:
 
 @dataclass(frozen=True)
 class Case:
-    """The result of one test. Its time includes the fixtures that it was the first to need."""
+    """The result of one test. Its time includes setting up any fixtures that it was the first to use."""
 
     module: str  # such as "payments.shop.test_plans"
     outcome: str
@@ -193,7 +193,7 @@ class Case:
 
 
 def read_report(report: Path) -> list[Case]:
-    """Return the results in pytest's JUnit file, or none if pytest did not write the file."""
+    """Return the results from pytest's JUnit file, or an empty list if pytest didn't write one."""
     if not report.exists():
         return []
     # The file was written by pytest, so it is safe to parse.
@@ -220,7 +220,7 @@ def times_of_files(cases: list[Case]) -> str:
 
 
 def times_of_topics(cases: list[Case], budgets_s: dict[str, int]) -> str:
-    """Return a table of the topics, the slowest first. Workers run side by side, so the sum exceeds the run's time."""
+    """Return a table of topics, slowest first. Workers run in parallel, so the sum exceeds the elapsed time."""
     counts = Counter(case.topic for case in cases)
     rows = [f"{'topic':16} {'tests':>6} {'seconds':>8}" + (f" {'budget':>7}" if budgets_s else "")]
     for topic, total in _total_seconds((case.topic, case.seconds) for case in cases).items():
@@ -245,7 +245,7 @@ def verdict(results: Counter[str]) -> str:
 
 
 def with_paths(words: list[str]) -> list[str]:
-    """Replace each topic by its folder."""
+    """Replace each topic name with its test folder."""
     known = topics.all_topics()
     return [
         f"tests/{word}" if word in known and before not in {"-k", "-m"} else word
@@ -303,7 +303,7 @@ def main(words: list[str]) -> int:
 def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
     """Run the checks and all tests of the tiers with these flags. Without flags, run the default tier."""
     results: Counter[str] = Counter()
-    # `--rest` follows the default run, which has done the checks.
+    # `--rest` comes after the default run, which has already run the checks.
     if flags != ["--rest"]:
         results += run_checks()
     if "--release" in flags:
@@ -321,7 +321,7 @@ def run_release(parts: list[str], folder: Path) -> Counter[str]:
 
 
 def run_changed(words: list[str], folder: Path) -> Counter[str]:
-    """Run the checks and the touched topics. For a file that belongs to no topic, also run the default tier."""
+    """Run the checks and the affected topics, plus the default tier if a changed file has no topic."""
     paths = topics.changed_paths()
     touched = topics.touched_topics(paths)
     shared = [path for path in paths if not topics.topics_of(path)]

@@ -1,7 +1,7 @@
-"""Name the topics of the tests, and find those that a change touches.
+"""List the test topics, and find the ones that a change affects.
 
-A topic is a folder of tests/, including its subfolders. The source uses the same names on every layer, so most paths
-name their topic.
+A topic is a folder in tests/, including its subfolders. The source uses the same names in every layer, so most paths
+contain the name of their topic.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from environment import ROOT
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-# These files and folders are tested by topics with other names, in addition to a topic that their path names.
+# Extra topics that test these files and folders, in addition to any topic named in their path.
 FURTHER_TOPICS = {
     ".github": ["repository"],
     "about": ["cli"],
@@ -63,8 +63,8 @@ RELEASE_PARTS = {
     "benchmarks": ["benchmarks"],
 }
 
-# How long each topic may take in `scripts/test.py --rest` on two idle cores, summed over the four workers.
-# The total is what `.ci/run` can spend within 35 minutes, shared out by the CPU time that each topic uses.
+# Each topic's time budget in `scripts/test.py --rest` on two idle cores, summed over the four workers. The total is
+# what `.ci/run` can fit into 35 minutes, divided in proportion to each topic's CPU time.
 CI_BUDGETS_S = {
     "access": 560,
     "accounts": 180,
@@ -122,7 +122,10 @@ def topics_of_release_part(part: str) -> list[str]:
 
 
 def topics_of(path: str) -> set[str]:
-    """Return the topics that test a file. Return none for code that all topics share. `path`: from the checkout."""
+    """Return the topics that test a file, or an empty set for code that all topics share.
+
+    `path` is relative to the checkout.
+    """
     parts = PurePosixPath(path).parts
     known = set(all_topics())
     if parts[0] == "tests":

@@ -1,4 +1,4 @@
-"""Explain the syntax of a message to a translator, whose editor shows these notes beside it."""
+"""Generate notes that explain a message's syntax, for translation editors to show next to the message."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""`python3 scripts/windows.py`: puts Python for Windows and the locked packages into build/windows, for tests/windows.
+"""Install Python for Windows and the locked packages into build/windows, for tests/windows.
 
-The tests run it under Wine. This needs micromamba, and `ld` of binutils for x86-64.
+The tests run this Python under Wine. This script needs micromamba, and `ld` from binutils for x86-64.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from pathlib import Path
 import environment
 
 FOLDER = environment.ROOT / "build" / "windows"
-# Packages written in Rust take random numbers from this library. Wine 8 has the function only by an older name.
+# Rust-based packages get random numbers from this DLL. Wine 8 only provides the function under an older name.
 RANDOM = "LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n"
 
 

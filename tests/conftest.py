@@ -1,4 +1,4 @@
-"""Fixtures for all tests: servers, clusters of real processes and their users. The choice of tests by tier."""
+"""Fixtures shared by all tests (servers, clusters of real processes and their users), and test selection by tier."""
 
 from __future__ import annotations
 
@@ -52,8 +52,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(50_000, 20, 20)  # pytest and hypothesis create millions of objects
-    # Before the tests are collected, because their own settings inherit these. A busy machine may pause a test for
-    # seconds, so hypothesis must not limit the time. A test that hangs is ended by pytest's own limit.
+    # The profile must be loaded before collection, because each test's own settings inherit from it. Deadlines are
+    # disabled because a busy machine can pause a test for seconds. pytest's own timeout stops tests that hang.
     hypothesis.settings.register_profile(
         "ours",
         derandomize=not config.getoption("--soak"),
@@ -63,15 +63,15 @@ def pytest_configure(config: pytest.Config) -> None:
     hypothesis.settings.load_profile("ours")
     if not config.getoption("--soak"):
         os.environ.setdefault("SEED", "37")  # for `dice`
-        # Hypothesis also draws the constants of all our modules that are loaded, which depends on the tests that ran
-        # before. It has no setting for this.
+        # Hypothesis also draws examples from the constants in any of our modules that are loaded, and which ones are
+        # loaded depends on the tests that ran earlier. There is no setting to turn this off.
         pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
     os.environ["LANGUAGE"] = clean_environment()["LANGUAGE"]
     config.stash[REAPER] = Reaper()
-    # Also keep the developer's own files apart, such as the list of gateways that use TLS.
+    # Also isolate the tests from the developer's own files, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
     os.environ["XDG_CONFIG_HOME"] = str(config.stash[CONFIG_HOME])
     os.environ["XDG_CACHE_HOME"] = str(config.stash[CONFIG_HOME] / "cache")
@@ -84,7 +84,10 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Spare each worker of a default run the import of the files that have none of its tests. None means: collect."""
+    """In a default run, ignore files with no default tests, so that workers don't have to import them.
+
+    Returning None lets pytest collect the file.
+    """
     is_test_file = collection_path.match("test_*.py")
     if is_test_file and wanted_levels(config) <= tiers.DEFAULT:
         return None if tiers.may_have_default_tests(collection_path.read_text(encoding="utf-8")) else True
@@ -92,12 +95,12 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    # Workers take one file after another. Run the quick files last, so that all workers finish at about the same time.
+    # Workers take one file at a time. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
     wanted = wanted_levels(config)
     chosen = {item: level for item, level in with_levels(items) if level in wanted}
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
-    # A test that takes half an hour starts early, so that the other workers do not wait for it at the end.
+    # Start tests that take half an hour early, so that the other workers aren't left waiting at the end.
     long_files = {
         item.path for item, level in chosen.items() if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL)
     }
@@ -130,7 +133,7 @@ def with_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.L
 
 
 def needs_postgres(item: pytest.Item) -> bool:
-    """Return whether a test takes the fixture `postgres`, or has "postgres" as the value of a parameter."""
+    """Return whether a test uses the `postgres` fixture or has a parameter with the value "postgres"."""
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else []
     is_engine = any(isinstance(value, str) and value == "postgres" for value in parameters)
     return is_engine or "postgres" in getattr(item, "fixturenames", [])
@@ -138,14 +141,14 @@ def needs_postgres(item: pytest.Item) -> bool:
 
 def pytest_collection_finish() -> None:
     gc.collect()
-    gc.freeze()  # otherwise each full collection would walk through all modules and thousands of tests
+    gc.freeze()  # otherwise every full garbage collection would traverse all modules and thousands of tests
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the logs of the clusters to the report of a failed test."""
+    """Attach the cluster logs to the report of a failed test."""
     report = yield
     if report.failed:
         clusters = [cluster for node in item.listchain() for cluster in node.stash.get(CLUSTERS, [])]
@@ -155,37 +158,36 @@ def pytest_runtest_makereport(
 
 @pytest.fixture(scope="session", autouse=True)
 def heeded_signals() -> None:
-    """Let the processes that tests start react to all signals.
+    """Make sure that processes started by tests respond to all signals.
 
-    The test run may have been started with some signals ignored, for example by nohup or in the background of a script.
-    Child processes would inherit this.
+    The test run may have been started with some signals ignored, for example under nohup or as a script's background
+    job. Child processes would inherit that.
     """
     # Python ignores these two, but resets them for its child processes.
     for number in signal.valid_signals() - {signal.SIGPIPE, signal.SIGXFSZ}:
         if signal.getsignal(number) is signal.SIG_IGN:
-            # Child processes inherit ignored signals, but not handlers. So replace "ignore" by a handler that does
-            # nothing.
+            # Child processes inherit ignored signals but not handlers, so install a handler that does nothing.
             signal.signal(number, lambda *_: None)
-    # xdist ends its workers by SIGINT. With Python's own handler, `asyncio.run` of 3.11 would take the repr of each
-    # result, which may have megabytes.
+    # xdist stops its workers with SIGINT. If Python's default handler were installed, `asyncio.run` on 3.11 would
+    # compute the repr of every result, which can be megabytes long.
     signal.signal(signal.SIGINT, functools.partial(signal.default_int_handler))
 
 
 @pytest.fixture(scope="session", autouse=True)
 def removed_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> None:
-    """Remove the folder for temporary files even if the test run is killed, because clusters leave gigabytes in it."""
+    """Remove the temporary folder even if the test run is killed, since clusters leave gigabytes in it."""
     pytestconfig.stash[REAPER].remove_if_killed(tmp_path_factory.getbasetemp())
 
 
 @pytest.fixture(scope="session")
 def is_soak(pytestconfig: pytest.Config) -> bool:
-    """Whether this is a long run, in which random tests draw more cases, and new ones each time."""
+    """Whether this is a soak run, in which randomised tests try more cases, and different ones each time."""
     return bool(pytestconfig.getoption("--soak"))
 
 
 @pytest.fixture(scope="module")
 def real_disk(pytestconfig: pytest.Config) -> Iterator[Path]:
-    """A folder that is not in memory."""
+    """A temporary folder on a real disk rather than in memory."""
     with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=DISK) as folder:
         pytestconfig.stash[REAPER].remove_if_killed(Path(folder))
         yield Path(folder).resolve()
@@ -200,7 +202,7 @@ def tmp_path(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
 
 @pytest.fixture
 def clock(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> Iterator[MovedClock]:
-    """The clock of the program's code in this process, and of the timers under `asyncio.run`."""
+    """A movable clock that drives application code in this process, and timers under `asyncio.run`."""
     real, moved = program_clock.source(), MovedClock(tmp_path_factory.mktemp("clock"))
     monkeypatch.setattr(asyncio.events, "new_event_loop", moved.new_loop)
     program_clock.use(moved)
@@ -210,7 +212,7 @@ def clock(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPa
 
 @pytest.fixture(scope="session")
 def postgres(pytestconfig: pytest.Config) -> Iterator[Postgres]:
-    """A real PostgreSQL server. The first test that needs it starts it."""
+    """A real PostgreSQL server, started by the first test that needs it."""
     if pytestconfig.getoption("--quick"):
         pytest.fail('a quick test needs PostgreSQL: take the fixture `postgres`, or name the parameter "postgres"')
     server = Postgres(pytestconfig.stash[REAPER])
@@ -228,7 +230,7 @@ def postgres_database(postgres: Postgres) -> Iterator[Database]:
 
 @pytest.fixture(scope="session")
 def s3() -> Iterator[S3Server]:
-    """An S3 server. Each test takes a prefix of its own with `new_url`."""
+    """An S3 server. Each test gets its own prefix by calling `new_url`."""
     server = S3Server()
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("NO_PROXY", "127.0.0.1", prepend=",")
@@ -252,7 +254,7 @@ def clusters_of(node: pytest.Item | pytest.Module, folder: Path) -> Iterator[Cal
 
 @pytest.fixture
 def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Callable[..., Cluster]]:
-    """A function that creates clusters, such as `make_cluster(nodes=3, start=True, upkeep_grace_s=30)`."""
+    """A cluster factory, for example `make_cluster(nodes=3, start=True, upkeep_grace_s=30)`."""
     with clusters_of(request.node, tmp_path) as make:
         yield make
 
@@ -261,14 +263,14 @@ def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Cal
 def make_shared_cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Callable[..., Cluster]]:
-    """Like `make_cluster`, for a cluster that the tests of one module share."""
+    """Like `make_cluster`, but the cluster is shared by all the tests in a module."""
     with clusters_of(request.node, tmp_path_factory.mktemp("shared")) as make:
         yield make
 
 
 @pytest.fixture
 def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """A cluster of a gateway and three nodes, with two copies of each chunk, on SQLite."""
+    """A cluster on SQLite with one gateway, three nodes and two copies of each chunk."""
     return make_cluster()
 
 
@@ -278,9 +280,10 @@ def start_calm_cluster(make_shared_cluster: Callable[..., Cluster], database: Da
 
 @pytest.fixture(scope="module")
 def calm(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """A cluster of two nodes on SQLite with maintenance off, shared by the tests of one file.
+    """A two-node cluster on SQLite with maintenance turned off, shared by the tests in one file.
 
-    No cluster outlives its file, so a file's result can't depend on the jobs or data that other files leave behind.
+    Clusters are never shared between files, so a file's results can't depend on jobs or data left behind by other
+    files.
     """
     return start_calm_cluster(make_shared_cluster, database=None)
 
@@ -304,7 +307,7 @@ def migrated_postgres(postgres: Postgres) -> Database:
 
 
 def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
-    """Return the clusters that the tests of this file have started so far, if this test uses any of them."""
+    """Return the shared clusters started so far in this file, or an empty list if this test uses none."""
     if "make_shared_cluster" not in request.fixturenames:
         return []
     module = request.node.getparent(pytest.Module)
@@ -314,7 +317,7 @@ def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
 
 @pytest.fixture(autouse=True)
 def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Delete the jobs that a test leaves on a shared cluster. Fail it if the next test would meet anything else."""
+    """Delete the jobs a test leaves on a shared cluster, and fail the test if it leaves anything else."""
     for cluster in shared_clusters_of(request):
         cluster.begin_test()
     yield
@@ -332,13 +335,13 @@ def stays_below_row_limit() -> Iterator[None]:
 
 @pytest.fixture
 def movable(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """A cluster like `calm` whose clock the test may advance. It is not shared, because time cannot be taken back."""
+    """Like `calm`, but with a clock the test can advance. It isn't shared, since time can't be rewound."""
     return make_cluster(nodes=2, capacity_gb=200, movable=True, web_port=free_port(), **CALM)
 
 
 @pytest.fixture
 def make_production(make_cluster: Callable[..., Cluster]) -> Callable[..., Cluster]:
-    """A function that creates a cluster with the production defaults and a movable clock, for a topic's story."""
+    """A factory for clusters with the production defaults and a movable clock, for scenario tests."""
     return functools.partial(make_cluster, production=True, movable=True)
 
 
@@ -350,26 +353,27 @@ def production(make_production: Callable[..., Cluster]) -> Cluster:
 
 @pytest.fixture(params=["calm", "calm_on_postgres"], ids=["sqlite", "postgres"])
 def calm_on_either(request: pytest.FixtureRequest, make_shared_cluster: object) -> Cluster:
-    # `make_shared_cluster` is named here so that `leaves_nothing_behind` knows from the start that the test shares one.
+    # `make_shared_cluster` is requested here so that `leaves_nothing_behind` knows during setup that the test uses a
+    # shared cluster.
     cluster: Cluster = request.getfixturevalue(request.param)
     return cluster
 
 
 @pytest.fixture
 def user(calm: Cluster) -> User:
-    """A new user of the cluster `calm`."""
+    """A new user on the `calm` cluster."""
     return someone(calm)
 
 
 @pytest.fixture
 def anna(calm_on_either: Cluster) -> User:
-    """A new user, once on SQLite and once on PostgreSQL."""
+    """A new user. The test runs once on SQLite and once on PostgreSQL."""
     return someone(calm_on_either)
 
 
 @pytest.fixture(scope="module")
 def zoe(calm: Cluster) -> User:
-    """A user of the cluster `calm`, whom the tests of one module share."""
+    """A user on the `calm` cluster, shared by all the tests in a module."""
     return someone(calm)
 
 

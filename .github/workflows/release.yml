@@ -1,4 +1,4 @@
-# Test a tag such as v0.6.0, and build its release for x86-64 and ARM. The files become artifacts of the run.
+# Test a tag such as v0.6.0 and build its release for x86-64 and ARM. The files are uploaded as workflow artifacts.
 name: Release
 
 on:
@@ -22,9 +22,10 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     container:
-      # An executable needs a C library that is not older than its builder's. Debian 12's is older than the runner's.
+      # The executable needs a C library at least as new as the one it was built with, and Debian 12's is older than the
+      # runner's.
       image: python:3.11-bookworm
-      # This user owns the checkout. Git would not tell another one the commit and its date, which the build records.
+      # Run as the checkout's owner. Git won't give any other user the commit and its date, which the build records.
       options: --user 1001
     steps:
       - uses: actions/checkout@v7

@@ -1,4 +1,4 @@
-# Test each change with .ci/run, which installs all that it needs.
+# Test every change with .ci/run, which installs its own dependencies.
 name: Test
 
 on:
@@ -15,14 +15,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      # .ci/run names packages of Debian 12. This image has git, without which the checkout would have no history.
+      # .ci/run uses Debian 12 package names. This image includes git, which is needed for a checkout with history.
       image: python:3.11-bookworm
-      # The tests make machines of namespaces and mount drives. They also kill processes, whose children init collects.
+      # The tests use namespaces to simulate machines, and they mount drives. They also kill processes, so init has to
+      # reap the orphans.
       options: --privileged --init --shm-size 2g
     steps:
       - uses: actions/checkout@v7
         with:
-          # The tests of upgrades run earlier releases from the history.
+          # The upgrade tests run earlier releases from the Git history.
           fetch-depth: 0
           persist-credentials: false
       - run: .ci/run

@@ -1,7 +1,7 @@
-"""Return the commit and the licences of this build.
+"""Provide the commit and licences for this build.
 
-An executable cannot find them out itself, because it contains neither git nor the packages' metadata. So the build runs
-this module, and includes its output in the executable as cloudgrpc/about/bundle.json:
+An executable can't work these out itself, because it contains neither git nor the package metadata. Instead, the build
+runs this module and includes its output in the executable as cloudgrpc/about/bundle.json:
 
     python -m cloudgrpc.about.bundle [--without-x265] > FILE
 """
@@ -22,9 +22,9 @@ GIT_S = 5.0
 
 
 class Bundle(Struct, frozen=True):
-    """The data that a build records about itself.
+    """Information recorded at build time.
 
-    `commit`: "" if it is unknown. It ends with "+" if files were changed after the commit.
+    `commit` is "" if unknown, and ends with "+" if there were uncommitted changes.
     """
 
     commit: str
@@ -32,7 +32,7 @@ class Bundle(Struct, frozen=True):
 
 
 def bundle() -> Bundle:
-    """Return the recorded data of this build. In a checkout, return its current state."""
+    """Return the information recorded for this build or, in a checkout, its current state."""
     if FILE.is_file():
         return msgspec.json.decode(FILE.read_bytes(), type=Bundle)
     if getattr(sys, "frozen", False):

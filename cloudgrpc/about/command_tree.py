@@ -1,6 +1,6 @@
-"""Read the whole command line into a tree: all subcommands with their options, arguments and possible values.
+"""Build a tree of the command-line interface: all subcommands with their options, arguments and values.
 
-It is read from the parsers that the program itself uses. So shell completion and the manual page always match them.
+The tree comes from the program's own parsers, so shell completion and the man page always match them.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 FILE = "file"
 FOLDER = "folder"
 NOTHING = ""
-# What the shell's completion offers for each kind of argument. It cannot offer names in the drive, because that would
-# need a running program and a gateway.
+# What shell completion offers for each kind of argument. It can't offer remote file names, because that would need a
+# running program and a gateway.
 ON_DISK = {
     Completes.LOCAL: FILE,
     Completes.LOCAL_FOLDER: FOLDER,
@@ -33,7 +33,7 @@ MAY_LACK = (argparse.ZERO_OR_MORE, argparse.OPTIONAL)
 
 @dataclass(frozen=True)
 class Values:
-    """The values that completion offers: `choices`, or else all names of `kind`, which is FILE, FOLDER or NOTHING."""
+    """The values offered by completion: `choices` if set, otherwise names of `kind` (FILE, FOLDER or NOTHING)."""
 
     kind: str = NOTHING
     choices: tuple[str, ...] = ()
@@ -43,8 +43,8 @@ class Values:
 class Option:
     """A command-line option.
 
-    `metavar`: "" if the option takes no value. `may_lack`: the value is optional. `may_repeat`: the option can be given
-    several times.
+    `metavar` is "" if the option takes no value. `may_lack` means that the value is optional, and `may_repeat` that the
+    option can be given more than once.
     """
 
     names: tuple[str, ...]
@@ -57,7 +57,7 @@ class Option:
 
 @dataclass(frozen=True)
 class Argument:
-    """A positional argument. `may_lack`: it is optional. `is_many`: it accepts several words."""
+    """A positional argument. `may_lack` means it's optional, and `is_many` that it accepts multiple values."""
 
     metavar: str
     meaning: str
@@ -70,7 +70,7 @@ class Argument:
 class Word:
     """A subcommand at any level.
 
-    `path`: the words that the user types for it, without "cloudgrpc". `meaning`: a description in one line.
+    `path` is the words typed to run it, without "cloudgrpc". `meaning` is a one-line description.
     """
 
     path: tuple[str, ...]
@@ -92,23 +92,23 @@ class Word:
 
 
 def tree(parser: argparse.ArgumentParser, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> Word:
-    """Build the tree from the parser of the whole command line.
+    """Build the command tree from the top-level parser.
 
-    `further`: parsers of subcommands that this parser does not contain. Their key is a pair of words, such as ("admin",
+    `further` contains subcommand parsers that aren't part of that parser, keyed by a pair of words such as ("admin",
     "reset-database").
     """
     return _word((), Named("cloudgrpc", "", parser), further)
 
 
 def _word(path: tuple[str, ...], named: Named, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> Word:
-    """Build the tree of the subcommand that the words in `path` name.
+    """Build the tree for the subcommand at `path`.
 
-    `named` has its parser and its description. `further` has the parsers of subcommands that no other parser contains,
-    by role and name.
+    `named` provides its parser and description. `further` contains the subcommand parsers that aren't part of any other
+    parser, keyed by role and name.
     """
     actions = named.parser._actions  # noqa: SLF001 - argparse has no public list of its arguments
 
-    # A role such as `admin` leaves the rest of the line to parsers that its own parser does not contain.
+    # Roles such as `admin` pass the remaining arguments on to separate parsers.
     passes_rest_on = any(action.nargs == argparse.REMAINDER for action in actions)
     subcommands = _subcommands_of_role(path[0], further) if passes_rest_on else list(words_of(named.parser))
 
@@ -133,7 +133,7 @@ def _is_shown(action: argparse.Action) -> bool:
 
 
 def _option(action: argparse.Action) -> Option:
-    """Describe an option of argparse for completion and the manual. `may_lack` means that its value is optional."""
+    """Describe an argparse option for completion and the man page. `may_lack` means its value is optional."""
     return Option(
         tuple(action.option_strings),
         action.help or "",
@@ -163,22 +163,22 @@ def _metavar(action: argparse.Action) -> str:
 def _values(action: argparse.Action) -> Values:
     """Return what completion offers for an argument: fixed choices, local files, local folders or nothing.
 
-    A mark is a hint that a command has attached to its argument: a tuple of choices, or a kind of name. Names in the
-    drive are never offered, because the script would need a gateway.
+    A command can attach a completion hint to an argument: either a tuple of choices or a kind of name. Remote file
+    names are never offered, because the script would need a gateway.
     """
     mark: Any = mark_of(action)
     if action.choices is not None:
         return Values(choices=tuple(map(str, action.choices)))
     if isinstance(mark, tuple):
         return Values(choices=mark)
-    # The argument names a command of `cloudgrpc shell`.
+    # The argument is the name of a `cloudgrpc shell` command.
     if mark is Completes.COMMAND:
         return Values(choices=tuple(named.name for named in second_words("shell")))
     return Values(_kind(action) if mark is None else ON_DISK.get(mark, NOTHING))
 
 
 def _kind(action: argparse.Action) -> str:
-    """Return which names completion offers for an argument without a mark from `completion_hints`."""
+    """Return the kind of names to offer for an argument that has no hint from `completion_hints`."""
     if action.metavar == "DIR":
         return FOLDER
     return FILE if action.type is Path or "FILE" in str(action.metavar) else NOTHING

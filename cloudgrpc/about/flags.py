@@ -1,6 +1,6 @@
-"""Command-line options of the subcommands in `about`.
+"""Command-line options for the subcommands in `about`.
 
-Every start of the program imports this module, so it must import little itself.
+This module is imported on every start, so keep its own imports to a minimum.
 """
 
 from __future__ import annotations

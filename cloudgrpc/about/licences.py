@@ -1,4 +1,4 @@
-"""Collect the names and full texts of the licences of all software that this program contains."""
+"""Collect the licence names and full texts for all software bundled with this program."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 TEXTS = Path(__file__).with_name("texts")
 IS_TEXT = re.compile(r"(licen[cs]e|copying|notice|authors|copyright)", re.IGNORECASE)
 NAME = re.compile(r"[A-Za-z0-9._-]+")
-# C libraries, with their licences. They are inside the Python packages, for example libpq in psycopg2, or belong to the
-# Python that an executable contains. The folder texts/ has a file for each of them.
+# C libraries and their licences. They're bundled in Python packages (for example, libpq in psycopg2) or are part of the
+# Python runtime in the executable. Each has a file in texts/.
 LIBRARIES = {
     "bzip2": "bzip2-1.0.6",
     "cyrus-sasl": "BSD-4-Clause-UC",
@@ -45,12 +45,12 @@ LIBRARIES = {
     "xz": "public domain",
     "zlib": "Zlib",
 }
-# Data inside the Python packages, with a licence of its own. Babel carries the tables of the Unicode CLDR.
+# Separately licensed data in Python packages. Babel includes the Unicode CLDR tables.
 DATA = {"unicode-cldr": "Unicode-3.0"}
-# Packages whose wheels contain libraries under a stricter licence than the one that they declare.
+# Packages whose wheels contain libraries with a stricter licence than the package declares.
 HEIF_WITHOUT_X265 = "BSD-3-Clause AND LGPL-3.0-or-later"
 STRICTER = {"pillow_heif": f"{HEIF_WITHOUT_X265} AND {LIBRARIES['x265']}"}
-# In the page's bundles.
+# Libraries in the web app's bundles.
 SCRIPTS = {
     **dict.fromkeys(["fflate", "hash-wasm", "hucre", "lean-qr", "marked", "numfmt", "preact", "preact-signals"], "MIT"),
     "mammoth": "BSD-2-Clause AND MIT AND Zlib",
@@ -61,9 +61,10 @@ REFERRED = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
 
 
 class Licence(Struct, frozen=True):
-    """The licence of one component.
+    """One component's licence.
 
-    `version`: of the component, or "" if it is unknown. `licence`: the licence's short name. `text`: its full text.
+    `version` is the component's version, or "" if unknown. `licence` is the licence's short name, and `text` is its
+    full text.
     """
 
     name: str
@@ -73,7 +74,7 @@ class Licence(Struct, frozen=True):
 
 
 def gather() -> list[Licence]:
-    """Return the licences of CloudGrpc, Python, all required packages, their C libraries, and the page's scripts."""
+    """Return the licences for CloudGrpc, Python, required packages, their C libraries and web app libraries."""
     found = [_own_licence(), _python_licence()]
     found += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
@@ -84,7 +85,7 @@ def gather() -> list[Licence]:
 
 
 def of_the_page() -> str:
-    """Return the full licences of the page and of the libraries in its bundles, as one text."""
+    """Return the full licences for the web app and its bundled libraries as a single text."""
     parts = [f"CloudGrpc (MIT)\n\n{_own_licence().text}"]
     parts += [f"{name} ({licence})\n\n{_text(TEXTS / f'{name}.txt')}" for name, licence in sorted(SCRIPTS.items())]
     return f"\n\n{'=' * 72}\n".join(parts)
@@ -117,10 +118,10 @@ def packages() -> Iterator[metadata.Distribution]:
         try:
             package = metadata.distribution(name)
         except metadata.PackageNotFoundError:
-            # This package is needed only on other systems, or with other versions of Python.
+            # This package is only needed on other platforms or Python versions.
             continue
         yield package
-        # What PyInstaller itself requires is not part of the executable.
+        # PyInstaller's own dependencies aren't included in the executable.
         if key != "pyinstaller":
             wanted += _names(package.requires or [])
 
@@ -138,7 +139,7 @@ def _names(requirements: Iterable[str]) -> list[str]:
 
 
 def _package_licence(package: metadata.Distribution) -> Licence:
-    # By the whole path, because the folder `licenses` also has the texts of bundled libraries under their names.
+    # Match the whole path, because the `licenses` folder also contains texts that are named after bundled libraries.
     texts = [file for file in package.files or [] if IS_TEXT.search(str(file)) and ".dist-info" in file.parts[0]]
     paths = [Path(str(package.locate_file(file))) for file in texts] or TEXTS.glob(f"{package.name}.txt")
     short_name = STRICTER.get(package.name) or _short_name(package.metadata)
@@ -146,7 +147,7 @@ def _package_licence(package: metadata.Distribution) -> Licence:
 
 
 def _short_name(fields: metadata.PackageMetadata) -> str:
-    """Return the short name of a package's licence, from the first of these fields that has one."""
+    """Return the short name of a package's licence, from the first metadata field that has one."""
     classifiers = [
         each.rpartition(":: ")[2] for each in fields.get_all("Classifier") or [] if each.startswith("License ::")
     ]
@@ -162,9 +163,9 @@ def _own_licence() -> Licence:
 
 
 def _python_licence() -> Licence:
-    """Return Python's licence from its standard library or from Debian's documentation, or else a link to it."""
+    """Return Python's licence from the standard library or Debian's documentation, falling back to a link."""
     version = ".".join(map(str, sys.version_info[:3]))
-    # This is the folder of Python's standard library.
+    # The standard library's folder.
     library = Path(re.__file__).parents[1]
     debians = Path(f"/usr/share/doc/python{sys.version_info.major}.{sys.version_info.minor}/copyright")
     for path in (library / "LICENSE.txt", library / "LICENSE", debians):

@@ -1,4 +1,4 @@
-"""Test a cluster with real files: upload them, compare them, kill a node, compare again, and wait for the repair."""
+"""Test a cluster with real files: upload, verify, kill a node, verify again, and wait for repair."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ if TYPE_CHECKING:
 
 BIG_BYTES = 256 << 20
 
-# Of the program's own files, only those up to this size are uploaded.
+# The program's own files are only uploaded if they're no larger than this.
 SMALL_BYTES = 256 << 10
 
 BLOCK_BYTES = 4 << 20
 COPIES = 2
-# The test waits this long for a sign-in code, and also for each page of a node's chunks.
+# Timeout for receiving a sign-in code, and also for each page of a node's chunk list.
 CODE_S = 10.0
 REPAIR_S = 120.0
 PREVIEWS_S = 60.0
@@ -131,7 +131,7 @@ class _SelfTest:
         self._compare("verified every byte again", source, big)
 
     def _enroll(self) -> None:
-        """Create the test's account through the real sign-in, with the code that the demo cluster hands over."""
+        """Create the test account through the real sign-in flow, using the code from the demo cluster."""
         with self._report_step() as figures:
             email = f"self-test-{secrets.token_hex(4)}@example.com"
             auth = self._gateway.auth
@@ -146,8 +146,7 @@ class _SelfTest:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
         source = self._scratch / "cloudgrpc"
         big = self._scratch / "big.bin"
-        # An executable unpacks only libraries into this folder. Their size varies, and the source code is not among
-        # them.
+        # An executable unpacks only libraries into this folder, not the source code. Their sizes vary.
         own = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
         shutil.copytree(own, source, ignore=_unwanted)
         for name, sample in SAMPLES.items():
@@ -158,7 +157,7 @@ class _SelfTest:
         return source, big
 
     def _upload_folder(self, source: Path) -> None:
-        """Upload the folder of small files as `upload -r` does, and report the rate. The first failure is raised."""
+        """Upload the folder of small files like `upload -r`, and report the rate. Raise the first failure."""
         with self._report_step() as figures:
             started = time.monotonic()
             outcome = TreeUpload(self._session, Transfers(self._session), Unwatched()).run(
@@ -176,7 +175,7 @@ class _SelfTest:
             figures.append(f"uploaded {format_size(BIG_BYTES)} at {_speed(BIG_BYTES, started)}")
 
     def _wait_for_previews(self, source: Path) -> None:
-        """Wait until the gateway has made a preview of each uploaded picture and PDF. Raises: SelfTestFailed."""
+        """Wait until the gateway has generated a preview for each uploaded image and PDF. Raises: SelfTestFailed."""
         with self._report_step() as figures:
             deadline = time.monotonic() + PREVIEWS_S
             pictures = [path for path in source.rglob("*") if kind_of(path.name, "")]
@@ -194,9 +193,11 @@ class _SelfTest:
         return self._session.call(self._gateway.files.ResolvePath, request).file
 
     def _compare(self, words: str, source: Path, big: Path) -> None:
-        """Download the folder as `download -r` does, then the big file, and compare both with the originals.
+        """Download the folder like `download -r`, then the big file, and compare both with the originals.
 
-        `words` describes the step in the report. Only the transfers are timed. Raises: SelfTestFailed.
+        `words` describes the step in the report. Only the transfers are timed.
+
+        Raises: SelfTestFailed.
         """
         with self._report_step() as figures, tempfile.TemporaryDirectory(dir=self._scratch) as folder:
             back = Path(folder)
@@ -220,8 +221,9 @@ class _SelfTest:
     def _kill_a_node(self) -> str:
         """Kill the node that stores the most chunks, and return its name.
 
-        Every chunk must have its COPIES before, or the later steps would fail for another reason. Raises:
-        SelfTestFailed.
+        Every chunk must already be fully replicated (COPIES), or later steps would fail for an unrelated reason.
+
+        Raises: SelfTestFailed.
         """
         with self._report_step() as figures:
             held = self._nodes.chunks()
@@ -234,9 +236,11 @@ class _SelfTest:
         return fullest
 
     def _wait_until_whole(self, lost: str) -> None:
-        """Wait until repair has given every chunk its COPIES again, without the killed node `lost`.
+        """Wait until repair has fully replicated every chunk again (COPIES), without the killed node `lost`.
 
-        `known` has all chunks that the nodes listed before the kill. Raises: SelfTestFailed after REPAIR_S.
+        `known` contains every chunk that the nodes listed before the kill.
+
+        Raises: SelfTestFailed after REPAIR_S.
         """
         with self._report_step() as figures:
             started = time.monotonic()
@@ -250,7 +254,7 @@ class _SelfTest:
             figures.append(f"all {len(wanted)} chunks are back to {COPIES} copies after {seconds:.0f} s")
 
     def _code_for(self, email: str) -> str:
-        """Return the sign-in code for an address, from the queue in which the demo cluster collects its codes."""
+        """Return the sign-in code for an email address from the demo cluster's queue of codes."""
         deadline = time.monotonic() + CODE_S
         while True:
             try:
@@ -262,7 +266,7 @@ class _SelfTest:
 
     @contextmanager
     def _report_step(self) -> Iterator[list[str]]:
-        """Print a numbered step when the block has ended. The block adds the words to print to the yielded list."""
+        """Print a numbered step when the block exits. The block appends the text to print to the yielded list."""
         self._step += 1
         figures: list[str] = []
         yield figures
@@ -276,7 +280,7 @@ class _Nodes:
         self._trust = trust
         self._ports = dict(ports)
         self._secret = secret
-        # These are the IDs of all chunks that any node has listed so far.
+        # The IDs of all chunks that any node has listed so far.
         self.known: set[str] = set()
 
     def forget(self, name: str) -> None:
@@ -292,7 +296,7 @@ class _Nodes:
         return Counter({chunk: counts[chunk] for chunk in wanted})
 
     def _listed(self, name: str, port: int) -> set[str]:
-        """Return the IDs of all chunks on a node. This calls it as a gateway does, with the cluster's secret."""
+        """Return the IDs of all chunks on a node, authenticating with the cluster secret as a gateway does."""
         with self._channel(name, rpc.address("127.0.0.1", port)) as channel:
             stub = NodeServiceStub(channel)
             token = ""

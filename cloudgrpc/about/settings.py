@@ -1,10 +1,10 @@
-"""`cloudgrpc config`: print a config.toml with the meaning and the default of every setting."""
+"""`cloudgrpc config`: print a config.toml with every setting's description and default."""
 
 from __future__ import annotations
 
 from pathlib import Path
 
-# In a checkout, this is a symbolic link to the config.toml at the top. Wheels and executables contain a copy.
+# In a checkout, this is a symlink to the top-level config.toml. Wheels and executables contain a copy.
 FILE = Path(__file__).with_name("config.toml")
 
 

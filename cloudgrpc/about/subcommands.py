@@ -20,13 +20,13 @@ from cloudgrpc.shell.shell import Shell
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# The shell's commands need an address to be created, but nothing connects to it.
+# Creating the shell's commands requires a gateway address, but nothing connects to it.
 NOWHERE = "127.0.0.1:1"
 
 
 @dataclass(frozen=True)
 class Named:
-    """A subcommand with its parser. `meaning`: a description in one line."""
+    """A subcommand and its parser. `meaning` is a one-line description."""
 
     name: str
     meaning: str
@@ -36,8 +36,8 @@ class Named:
 def second_words(role: str) -> Iterator[Named]:
     """Yield the subcommands of admin, certs, secrets, shell or pay.
 
-    A role is the first word of the command line. The shell's commands exist only on a shell object, so one is built
-    with a gateway address that is never called.
+    A role is the first word of the command line. Shell commands only exist on a shell object, so this creates one with
+    a dummy gateway address that it never connects to.
     """
     if role == "admin":
         yield from _admin_subcommands()

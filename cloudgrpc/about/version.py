@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from cloudgrpc.about.licences import Licence
     from cloudgrpc.config import Config
 
-# Packages whose versions help to explain a bug report.
+# Packages whose versions are useful in bug reports.
 PARTS = ("grpcio", "protobuf", "cryptography", "peewee", "psycopg2-binary", "msgspec", "uvloop", "cmd2", "textual")
 CONNECT_S = 2
 RULE = "=" * 79
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
-    """Print the version with its components and schemas, or the licences. `bundle` has what the build has recorded."""
+    """Print the version, components and schemas, or the licences. `bundle` provides the build information."""
     made = bundle()
     if args.licences:
         _show_licences(made.licences, is_json=args.json)
@@ -44,7 +44,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
 
 
 def _facts(made: Bundle) -> dict[str, object]:
-    """Return the versions of this program and of its components. Unknown ones are null in JSON, and omitted in text."""
+    """Return the program and component versions. Unknown values are null in JSON and omitted from text."""
     import ssl
 
     from cryptography.hazmat.backends.openssl import backend
@@ -68,10 +68,11 @@ def _facts(made: Bundle) -> dict[str, object]:
 
 
 def _schema(load: Callable[[], Config]) -> dict[str, object]:
-    """Return the newest migration that this program knows ("known"), and the database's last one ("here").
+    """Return the latest migration this program knows ("known") and the last one in the database ("here").
 
-    "database" describes the configured database, and "server" is PostgreSQL's version. If the settings or the database
-    cannot be read, "fault" says why, and nothing is raised. `cloudgrpc upgrade` reads these keys from other releases.
+    "database" describes the configured database, and "server" is the PostgreSQL version. If the settings or the
+    database can't be read, the reason is returned in "fault" instead of being raised. `cloudgrpc upgrade` reads these
+    keys from other releases.
     """
     versions: dict[str, object] = {"known": schema_steps.known()[-1], "database": None, "here": None, "server": None}
     try:
@@ -88,7 +89,7 @@ def _schema(load: Callable[[], Config]) -> dict[str, object]:
 
 
 def _show(facts: dict[str, object]) -> None:
-    """Print the facts from `_facts` and `_schema` as a table of two columns, below a line with the version."""
+    """Print the version, followed by a two-column table of the data from `_facts` and `_schema`."""
     commit = f", commit {facts['commit']}" if facts["commit"] else ""
     rows = [("", f"cloudgrpc {facts['version']}{commit}"), ("running as", f"{facts['form']}, {facts['place']}")]
     rows += [("Python", f"{facts['python']} on {facts['platform']}")]

@@ -1,1 +1,1 @@
-"""The operations of the platform. They combine the metadata database with the chunk stores."""
+"""The application's operations, which combine the metadata database with the chunk stores."""

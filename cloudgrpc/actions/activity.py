@@ -1,7 +1,7 @@
-"""Tell an active drive from an idle one, by polling one small query.
+"""Detect whether the cluster is active or idle by polling one small query.
 
-The query shows the work of all gateways. Unlike LISTEN, it needs no lasting session, so it also works behind a
-connection pooler and after a failover.
+The query reflects the work of all gateways. Unlike LISTEN, it doesn't need a persistent session, so it also works
+behind a connection pooler and after a failover.
 """
 
 from __future__ import annotations
@@ -15,18 +15,18 @@ if TYPE_CHECKING:
     from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.meta.db import Database
 
-# A job waits at most this long for a resting worker.
+# The longest a job has to wait for a sleeping worker.
 CHECK_INTERVAL_S = 2.0
 
-# The drive counts as active for this long after a change, because one task's result is often another's work.
+# How long the cluster counts as active after a change, since one task's result often creates work for another.
 ACTIVE_S = 30.0
 
-# After a longer gap between two checks, the machine was suspended or its clock was set. Much may then be due.
+# A longer gap between checks means the machine was suspended or its clock was changed, so a lot of work may be due.
 GAP_US = 60_000_000
 
 
 class Activity:
-    """`wakes` counts the changes that were noticed."""
+    """Tracks whether the cluster is active. `wakes` counts the changes detected so far."""
 
     def __init__(self, database: Database, round_s: float) -> None:
         self.interval_s = min(CHECK_INTERVAL_S, round_s)
@@ -41,7 +41,7 @@ class Activity:
         return self._quiet_checks * self.interval_s < ACTIVE_S
 
     def idle_since(self) -> int | None:
-        """Return the database's time of the last change, or None while the drive is active."""
+        """Return the database time of the last change, or None while the cluster is active."""
         return None if self.is_active else self._changed_at
 
     def is_due(self, kind: JobKind) -> bool:
@@ -52,7 +52,7 @@ class Activity:
         self._quiet_checks = 0
 
     async def check(self) -> None:
-        """Compare the database with the last sample. A drive whose database fails counts as active."""
+        """Compare the database with the last sample. The cluster counts as active if its database is unavailable."""
         try:
             sample = await self._db.read(activity.sample)
         except DatabaseUnavailable:

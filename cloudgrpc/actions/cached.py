@@ -1,4 +1,4 @@
-"""Keep the result of a read for a short time, without letting a slow read undo a newer change."""
+"""Cache the result of a read briefly, without letting a slow read overwrite a newer change."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ T = TypeVar("T")
 
 
 class Cached(Generic[T]):
-    """Holds the result of `read` in `value`, which counts as fresh for `fresh_s`.
+    """Caches the result of `read` in `value`, which stays fresh for `fresh_s` seconds.
 
-    Reads can end in another order than they began. A result is therefore dropped if, after its read began, `forget` was
-    called or the result of a later read was kept.
+    Reads can finish out of order. A result is therefore discarded if, since its read started, `forget` was called or a
+    later read's result was cached.
     """
 
     def __init__(self, read: Callable[[], Awaitable[T]], fresh_s: float, *, initial: T) -> None:
@@ -25,9 +25,9 @@ class Cached(Generic[T]):
         self._read = read
         self._fresh_s = fresh_s
         self._read_at = -math.inf
-        # Reads are numbered as they begin. This is the number of the latest one.
+        # The sequence number of the most recently started read.
         self._begun = 0
-        # The results of the reads up to this number are dropped.
+        # The highest sequence number whose result is out of date and must be discarded.
         self._outdated = 0
 
     @property
@@ -35,11 +35,11 @@ class Cached(Generic[T]):
         return clock.monotonic() - self._read_at < self._fresh_s
 
     async def get(self) -> T:
-        """Return the value if it is fresh, and otherwise read it."""
+        """Return the cached value if it's fresh, or read it again otherwise."""
         return self.value if self.is_fresh else await self.refresh()
 
     async def refresh(self) -> T:
-        """Read the value, and return the result of this very read."""
+        """Read the value and return this read's result, even if it's too out of date to cache."""
         number = self._begun + 1
         self._begun = number
         value = await self._read()
@@ -50,6 +50,6 @@ class Cached(Generic[T]):
         return value
 
     def forget(self) -> None:
-        """Read again at the next `get`. Call this after a change was committed."""
+        """Make the next `get` read the value again. Call this after committing a change."""
         self._read_at = -math.inf
         self._outdated = self._begun

@@ -1,4 +1,4 @@
-"""Compare the database's clock with all other clocks that this gateway can read. Every gateway does this."""
+"""Compare the database clock with every other clock this gateway can read. This runs on every gateway."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Checks are at most this far apart, which is far less than the pause after which the time needs a confirmation.
+# The maximum interval between checks. It's far shorter than the pause after which the time needs to be confirmed.
 LONGEST_ROUND_S = 3600.0
 
 
@@ -35,39 +35,39 @@ class ClockWatch:
         self._clocks = clocks
         self._moments = Moments(_spans(config))
         self._lock = asyncio.Lock()
-        # The last check began at this time of the monotonic clock.
+        # The monotonic time at which the last check started.
         self._checked_us: int | None = None
         self._off_us = 0
-        # Gateway and database may share one clock, even under two host names. Only a difference proves that they don't.
+        # The gateway and database may share a clock even if their hostnames differ. Only a time difference proves they
+        # don't.
         self._has_own_clock = False
-        # The keys are node IDs.
+        # Clock IDs, keyed by node ID.
         self._clock_ids: dict[str, str] = {}
-        # For each node this holds the ID of its clock, the time that it reported, and our monotonic time at that
-        # moment.
+        # For each node: its clock ID, the time it reported, and our monotonic time when the report arrived.
         self._heard: dict[str, tuple[str, int, int]] = {}
-        # This holds the time that a device reported last, and our monotonic time at that moment.
+        # The last time reported by a device, and our monotonic time when the report arrived.
         self._heard_device: tuple[int, int] | None = None
 
     def shares_clock(self, node_id: str) -> bool:
-        """Return whether the node was heard to run on this machine, perhaps in another container."""
+        """Return whether the node's reports show that it runs on this machine, possibly in another container."""
         return self._clock_ids.get(node_id) == clock_id()
 
     def hear(self, node_id: str, its_clock_id: str, at: int) -> None:
-        """Note the time that a node reports, unless it shares this machine's clock.
+        """Record the time reported by a node, unless the node shares this machine's clock.
 
-        Only another machine's clock is an independent witness of the database's time. `its_clock_id` identifies the
-        node's clock, and is "" if the node reports none.
+        Only another machine's clock can independently confirm the database's time. The clock ID identifies the node's
+        clock, and is "" if the node doesn't report one.
         """
         self._clock_ids[node_id] = its_clock_id
         if its_clock_id not in ("", clock_id()):
             self._heard[node_id] = its_clock_id, at, self._clocks.monotonic()
 
     def hear_device(self, at: int) -> None:
-        """Note the time of a trusted person's device. It counts only while there is no other witness."""
+        """Record the time on a trusted user's device. It's only used when there's no other independent clock."""
         self._heard_device = at, self._clocks.monotonic()
 
     async def check(self) -> None:
-        """Check the clock, and correct stored moments that lie too far ahead. Raises: DatabaseUnavailable."""
+        """Check the clock and correct stored timestamps that are too far ahead. Raises: DatabaseUnavailable."""
         async with self._lock:
             began_us = self._clocks.monotonic()
             read = partial(self._read, self._clocks.wall())
@@ -82,7 +82,7 @@ class ClockWatch:
             log.info("time confirmed by %s", verdict.confirmed_by)
 
     async def confirm(self, operator: Operator, shown_at: int) -> None:
-        """Accept an operator's word that the time `shown_at` is right. Raises: ClockDiffers."""
+        """Accept an admin's confirmation that the time `shown_at` is correct. Raises: ClockDiffers."""
         await self.check()
         await self._db.run(checks.confirm, shown_at, operator.name, self._moments)
 
@@ -92,13 +92,13 @@ class ClockWatch:
         return [*doubts, GatewayClockOff(offset=offset_words(self._off_us))] if self._off_us else doubts
 
     def _read(self, wall_before: int, now: int) -> Reading:
-        """Compare the database's time `now` with this gateway's clock, and collect the times of independent clocks.
+        """Compare the database time `now` with this gateway's clock, and collect the independent clocks' times.
 
-        `wall_before` is this gateway's time before the transaction began.
+        `wall_before` is this gateway's time just before the transaction began.
         """
         wall = self._clocks.wall()
         monotonic = self._clocks.monotonic()
-        # The database read its clock between our two readings, however long the process was held up.
+        # The database read its clock between our two readings, no matter how long the process was delayed.
         agrees = min(wall_before, wall) - TOLERANCE_US <= now <= max(wall_before, wall) + TOLERANCE_US
         witnesses = self._times_of_nodes(monotonic)
         if (synchronized := self._clocks.synchronized()) is not None:
@@ -112,7 +112,7 @@ class ClockWatch:
         return Reading(now, elapsed_us, 0 if agrees else wall - now, bool(self._off_us), witnesses)
 
     def _times_of_nodes(self, monotonic: int) -> dict[str, int]:
-        """Return the present time of each other machine that was heard just now."""
+        """Return the current time on each of the other machines that reported recently."""
         by_clock = {
             its_clock_id: (f"the clock on {node_id}", at + monotonic - heard_us)
             for node_id, (its_clock_id, at, heard_us) in self._heard.copy().items()
@@ -122,7 +122,7 @@ class ClockWatch:
 
 
 def _spans(config: Config) -> Spans:
-    """Return how far ahead each kind of stored deadline can lie, so that later ones can be corrected."""
+    """Return how far in the future each kind of stored deadline can be, so that later ones can be corrected."""
     look_s = max(config.payments.look_s, config.campay.timeout_s * TIMEOUTS_OF_ONE)
     return Spans(
         lease_us=lease_us(config.upkeep.round_s),

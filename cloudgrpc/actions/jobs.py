@@ -1,7 +1,7 @@
-"""Run the attempts of queued jobs: renew their leases, record their failures, and warn of jobs that do not succeed.
+"""Run attempts at queued jobs: renew their leases, record failures, and warn about jobs that don't succeed.
 
-`meta.jobs.queue` explains the queue, and `core.jobs` the rules for retries. The code of each kind takes its jobs, and
-finishes each one in the transaction that stores its result.
+See `meta.jobs.queue` for the queue and `core.jobs` for the retry policy. The code for each kind of job takes its own
+jobs from the queue, and completes each one in the transaction that stores its result.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 RENEWALS_PER_LEASE = 4
 
-# These errors say nothing about the job: a node, the database or another service cannot be used at present.
+# Errors that aren't caused by the job: a node, the database or another service is temporarily unavailable.
 TRANSIENT_ERRORS = (Unavailable, Limit, NotNow)
 
 
@@ -41,11 +41,12 @@ class Jobs:
         check: Callable[[], Awaitable[None]] | None = None,
         counts_faults: bool = True,
     ) -> AsyncIterator[None]:
-        """Hold an attempt's lease while the block does the job.
+        """Hold an attempt's lease while the block runs the job.
 
-        If the block raises an error, the attempt has failed, and the error is raised again. `check` runs before the
-        block, and raises an error if the job cannot succeed now. It must be cheap, because a transient error from it
-        only postpones the job. Without `counts_faults`, no error brings the job nearer to being given up.
+        If the block raises an exception, the attempt is recorded as failed and the exception is re-raised. `check` runs
+        before the block and should raise if the job can't succeed right now. It must be cheap, because a transient
+        error from it only postpones the job. If `counts_faults` is False, errors don't count towards giving up on the
+        job.
         """
         renewing = asyncio.create_task(self._renew(attempt))
         has_begun = False
@@ -55,7 +56,7 @@ class Jobs:
             has_begun = True
             yield
         except asyncio.CancelledError:
-            # The gateway is stopping, so another one may go on at once.
+            # The gateway is shutting down, so another gateway can take over immediately.
             await self._record(partial(queue.postpone, attempt, delay_us=0))
             raise
         except Exception as error:
@@ -65,7 +66,7 @@ class Jobs:
             renewing.cancel()
 
     async def run_due(self, kind: JobKind, do: Callable[[str], Awaitable[None]]) -> None:
-        """Call `do` with the subject of each due job. It must remove the job, or schedule it again."""
+        """Call `do` with the subject of each due job. The callback must remove or reschedule the job."""
         account_id = ""
         while due := await self._db.read(queue.next_due, kind, account_id):
             account_id = due.account_id
@@ -79,7 +80,7 @@ class Jobs:
             await self._db.run(queue.delete_outdated)
 
     async def concerns(self) -> list[Concern]:
-        """Return warnings of the jobs that were given up within the last day, and of those that keep failing."""
+        """Return warnings about jobs that were given up within the last day and jobs that keep failing."""
         concerns: list[Concern] = []
         if given_up := await self._db.read(queue.given_up):
             concerns.append(JobsGivenUp(count=_total(given_up), details=_details(given_up)))
@@ -94,7 +95,7 @@ class Jobs:
             await self._record(partial(queue.renew, attempt))
 
     async def _record(self, change: Callable[[], None]) -> None:
-        """Change a job in the queue. If the database fails, the job's lease runs out, and the job is due again."""
+        """Update a job in the queue. If the database is unavailable, the lease expires and the job is due again."""
         with contextlib.suppress(DatabaseUnavailable):
             await self._db.run(change)
 
@@ -108,12 +109,12 @@ def _details(groups: Sequence[FailureCount]) -> str:
 
 
 def _outcome_of(attempt: Attempt, error: Exception, *, has_begun: bool, counts_faults: bool) -> Callable[[], None]:
-    """Return the change in the queue that an attempt's error causes."""
+    """Return the queue update to apply after an attempt fails with this error."""
     is_transient = isinstance(error, TRANSIENT_ERRORS)
     if is_transient and not has_begun:
         return partial(queue.postpone, attempt)
     reason = error.code if isinstance(error, CloudError) else type(error).__name__
     is_fault = counts_faults and not is_transient
-    # A lost chunk returns only if somebody brings a disk back, which takes days rather than minutes.
+    # A lost chunk only comes back if someone reconnects a disk, which takes days rather than minutes.
     delay_us = jobs.MAX_DELAY_US if isinstance(error, DataLost) else None
     return partial(queue.fail, attempt, reason, is_fault=is_fault, delay_us=delay_us)

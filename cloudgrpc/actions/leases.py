@@ -1,4 +1,4 @@
-"""Elect the gateway that runs maintenance, by leases in the database."""
+"""Elect the gateway that runs maintenance, using leases in the database."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ LEASE = "upkeep"
 
 
 class Leases:
-    """Takes and renews the named leases together. `on_gain` is called when this gateway has taken one over."""
+    """Acquires and renews the named leases together. `on_gain` is called when this gateway takes one over."""
 
     def __init__(self, database: Database, names: Sequence[str], round_s: float, on_gain: Callable[[], None]) -> None:
-        # The database last failed at this time of the monotonic clock.
+        # The monotonic time of the last database failure.
         self.failed_s = -math.inf
         self._db = database
         self._names = names
@@ -37,11 +37,14 @@ class Leases:
         self._last_failure: DatabaseUnavailable | None = None
 
     async def holds(self, name: str) -> bool:
-        """Return whether this gateway holds a lease. This is asked once a round. Raises: DatabaseUnavailable."""
+        """Return whether this gateway holds a lease, querying at most once per maintenance interval.
+
+        Raises: DatabaseUnavailable.
+        """
         earlier_failure = self._last_failure
         async with self._lock:
-            # All tasks that have waited for a renewal share its failure. Otherwise the alert about a vanished database
-            # would wait for one timeout of each other task.
+            # If a renewal fails, every task that was waiting for it gets the same error. Otherwise, the alert about an
+            # unreachable database would be delayed by one timeout for each of the other tasks.
             if self._last_failure and self._last_failure is not earlier_failure:
                 raise self._last_failure
             moment = clock.monotonic()
@@ -51,7 +54,8 @@ class Leases:
             return name in self._held
 
     async def _renew(self) -> None:
-        # After any write has failed, the renewal tests whether the database still refuses them. The alerts rely on it.
+        # After any failed write, the renewal tests whether the database is still rejecting writes. The alerts rely on
+        # this.
         must_write = self._failed_writes != self._db.failed_writes
         self._failed_writes = self._db.failed_writes
         span_us = lease_us(self._round_s)
@@ -67,5 +71,5 @@ class Leases:
 
 
 def lease_us(round_s: float) -> int:
-    """Return how long a lease lasts, which is at least three rounds."""
+    """Return the lease duration, which is at least three maintenance intervals."""
     return int(max(round_s * 3, 5) * 1_000_000)

@@ -1,4 +1,4 @@
-"""Page tokens: encode the place where a paged list continues. Clients return the token unchanged."""
+"""Encode and decode page tokens, which mark where a paginated list continues. Clients send them back unchanged."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 from cloudgrpc.errors import InvalidField
 
-# This is the largest number that a database column holds.
+# The largest integer that a database column can store.
 MAX_NUMBER = (1 << 63) - 1
 
 
@@ -17,9 +17,9 @@ def write_token(*last: str | int) -> str:
 
 
 def read_token(token: str, *shape: type) -> Any:
-    """Return the values that `write_token` was given, as a tuple, or None for "". Raises: InvalidField.
+    """Return the values passed to `write_token` as a tuple, or None for "". Raises: InvalidField.
 
-    `shape`: the type of each value.
+    `shape` gives the expected type of each value.
     """
     if not token:
         return None
@@ -37,7 +37,7 @@ def read_token(token: str, *shape: type) -> Any:
 
 
 def _can_be_stored(value: str | int) -> bool:
-    """Return whether a database can store the value. It cannot store NUL or half a surrogate pair, but JSON can."""
+    """Return whether a database can store the value. Unlike JSON, it can't store NUL or a lone surrogate."""
     if isinstance(value, int):
         return 0 <= value <= MAX_NUMBER
     return "\0" not in value and value.encode(errors="replace").decode() == value

@@ -14,9 +14,9 @@ T = TypeVar("T")
 
 
 class SingleFlight(Generic[T]):
-    """Runs a slow call once for all callers that want its result at the same time.
+    """Runs a slow call once on behalf of all concurrent callers.
 
-    `work`: the slow call; `seconds`: how long each caller waits.
+    `work` is the slow call, and `seconds` is how long each caller waits for it.
     """
 
     def __init__(self, work: Callable[[], Coroutine[Any, Any, T]], seconds: float) -> None:
@@ -25,9 +25,9 @@ class SingleFlight(Generic[T]):
         self._running: asyncio.Task[T] | None = None
 
     async def ask(self) -> T:
-        """Return the result of the running call, or of a new one if none is running.
+        """Return the result of the call in progress, starting a new call if there isn't one.
 
-        Raises: TimeoutError, and what the work raises.
+        Raises: TimeoutError, and anything that `work` raises.
         """
         if self._running is None or self._running.done():
             self._running = asyncio.create_task(self._work())
@@ -39,6 +39,6 @@ class SingleFlight(Generic[T]):
         return running.result()
 
     async def close(self) -> None:
-        """Wait until the running call has ended."""
+        """Wait for the call in progress to finish."""
         if self._running is not None:
             await asyncio.wait({self._running})

@@ -1,10 +1,11 @@
-"""Schedule all background tasks of a gateway, and let them rest while the drive is idle (adaptive polling).
+"""Schedule a gateway's background tasks, and let them sleep while the cluster is idle (adaptive polling).
 
-A task finds its work in the database itself. The scheduler only decides how often it looks: in each round while the
-drive is active, and otherwise once a minute. So work that wakes nobody is late by a minute at most, and never lost.
+Each task finds its own work in the database. The scheduler only decides how often it polls: every maintenance interval
+while the cluster is active, and once a minute otherwise. Work that doesn't wake any task is therefore delayed by at
+most a minute, and never lost.
 
-Most tasks run only on the gateway that holds a lease. If two gateways ever run one at once, no harm is done, because
-every step checks the current state in its own transaction.
+Most tasks only run on the gateway that holds a lease. It's harmless if two gateways ever run a task concurrently,
+because every step checks the current state in its own transaction.
 """
 
 from __future__ import annotations
@@ -26,45 +27,48 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.leases import Leases
     from cloudgrpc.core.jobs import JobKind
 
-    # A step returns True if the next one should follow at once.
+    # A step returns True if the next step should run immediately.
     Step = Callable[[], Awaitable[bool | None]]
 
 log = logging.getLogger(__name__)
 
-# A resting task runs once in this many rounds, but at least once in MAX_REST_S.
+# A sleeping task runs once per this many maintenance intervals, but at least once every `MAX_REST_S` seconds.
 REST_ROUNDS = 12
 MAX_REST_S = 60.0
 
 
 @dataclass(eq=False)
 class Task:
-    """A background task, and when it runs."""
+    """A background task and its schedule."""
 
     step: Step
-    # The task runs only on the gateway that holds this lease. With None, it runs on every gateway.
+    # The lease that a gateway must hold to run the task, or None to run it on every gateway.
     lease: str | None = LEASE
-    # A task that may create or delete data is skipped while the drive is read-only.
+    # Whether to skip the task while the cluster is read-only. True for tasks that may create or delete data.
     is_pausable: bool = True
-    # This is the pause between two steps. None stands for one round.
+    # The delay between steps, or None for the maintenance interval.
     interval_s: float | None = None
     begins_with_pause: bool = False
-    # A task that may rest does so while the drive is idle, none of its `jobs` is due, and `has_work` returns False.
+    # Whether the task sleeps while the cluster is idle, none of its `jobs` are due, and `has_work` returns False.
     may_rest: bool = True
     jobs: tuple[JobKind, ...] = ()
     has_work: Callable[[], bool] = lambda: False
-    # Setting this event ends the task's pause or rest at once.
+    # Set this event to wake the task immediately, whether it's between steps or sleeping.
     wanted: asyncio.Event = field(default_factory=asyncio.Event)
 
 
 def periodic(step: Step, interval_s: float | None = None, *, begins_with_pause: bool = False) -> Task:
-    """Return a task that runs on every gateway, whatever the state of the drive."""
+    """Return a task that runs on every gateway, regardless of the cluster's state."""
     return Task(
         step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_rest=False
     )
 
 
 class Upkeep:
-    """Runs the tasks concurrently, so that a slow one delays no other. `paused`: whether the drive is read-only."""
+    """Runs tasks concurrently, so that a slow task doesn't delay the others.
+
+    `paused` returns whether the cluster is read-only.
+    """
 
     def __init__(
         self,
@@ -81,10 +85,10 @@ class Upkeep:
         self._round_s = round_s
         self._paused = paused
         self._locks = {name: asyncio.Lock() for name in self._tasks}
-        # A task's event is set while it waits for its next round.
+        # Each task's event is set while the task is waiting for its next run.
         self._idle = {name: asyncio.Event() for name in self._tasks}
         self._resting: set[Task] = set()
-        # This holds the error's code for each task whose last step has failed.
+        # The error code for each task whose last step failed.
         self._failures: dict[str, str] = {}
 
     async def run(self) -> None:
@@ -94,10 +98,10 @@ class Upkeep:
                 loops.create_task(self._repeat(name, task))
 
     async def run_round(self, name: str) -> None:
-        """Run one step of the named task now, after the step that may be running. Raise the error of the step.
+        """Run one step of the named task now, after any step in progress. Errors from the step are propagated.
 
-        As in the task's own loop, nothing happens while maintenance is paused. The step needs no lease, because the
-        lease of a gateway that has ended would prevent it unnoticed.
+        As in the task's own loop, nothing happens while maintenance is paused. No lease is required, because a lease
+        left behind by a stopped gateway would silently prevent the step from running.
         """
         async with self._locks[name]:
             await self._run_unless_paused(self._tasks[name])
@@ -107,7 +111,7 @@ class Upkeep:
         return [name for name, idle in self._idle.items() if not idle.is_set()]
 
     async def wait_for_busy_tasks(self) -> None:
-        """Wait until each task that is working now has run out of work."""
+        """Wait until every task that's currently busy has run out of work."""
         await asyncio.gather(*(self._idle[name].wait() for name in self.busy_tasks))
 
     @contextlib.asynccontextmanager
@@ -134,7 +138,7 @@ class Upkeep:
             idle.set()
             rest_until_s = clock.monotonic() + min(REST_ROUNDS * self._round_s, MAX_REST_S)
             await _wait_for(task.wanted, interval_s)
-            # A long step may have outlasted a whole period of activity.
+            # A whole period of activity may have come and gone during a long step.
             is_up_to_date = self._activity.wakes == wakes_before and name not in self._failures
             if task.may_rest and is_up_to_date and not self._has_work(task):
                 self._resting.add(task)
@@ -150,7 +154,7 @@ class Upkeep:
         return self._activity.is_active or any(map(self._activity.is_due, task.jobs)) or task.has_work()
 
     async def _run_and_log_failure(self, name: str, task: Task) -> bool:
-        """Run one step, and return whether the next should follow at once. A lasting failure is logged once."""
+        """Run one step and return whether to run the next immediately. A persistent failure is only logged once."""
         has_more = False
         try:
             async with self._locks[name]:

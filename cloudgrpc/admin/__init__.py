@@ -1,1 +1,1 @@
-"""The command line for operators: `admin`, `certs` and `secrets`. It calls the gateway as any other client does."""
+"""The admin commands: `admin`, `certs` and `secrets`. They call the gateway like any other client."""

@@ -1,4 +1,4 @@
-"""Call the gateway's gRPC methods for operators, with the admin key."""
+"""Client for the gateway's admin gRPC methods, authenticated with an admin key."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
 PAGE = 500
 
-# This timeout is for calls that the gateway answers at once, including those that the dashboard repeats often.
+# Timeout for requests that the gateway answers immediately, including those that the dashboard polls.
 VIEW_TIMEOUT_S = 5.0
 
-# This timeout is for calls that count rows for the whole cluster.
+# Timeout for requests that count rows across the whole cluster.
 COUNT_TIMEOUT_S = 60.0
 
-# This timeout is for calls during which the gateway waits for the payment provider Campay.
+# Timeout for requests in which the gateway waits for Campay, the payment provider.
 CAMPAY_TIMEOUT_S = 90.0
 
 RESTORE_TIMEOUT_S = 24 * 3600.0
@@ -37,9 +37,9 @@ RECLAIM_TIMEOUT_S = 3600.0
 
 @dataclass(frozen=True)
 class PaymentFilter:
-    """Selects payments. An empty string selects all.
+    """A filter for payments. A field that is an empty string matches everything.
 
-    `since` (inclusive) and `until` (exclusive) are RFC 3339 times.
+    `since` (inclusive) and `until` (exclusive) are RFC 3339 timestamps.
     """
 
     status: str = ""
@@ -53,7 +53,7 @@ class PaymentFilter:
 
 @dataclass(frozen=True)
 class Start:
-    """The start of an event stream: after the event `after_id`, or at the RFC 3339 time `since`."""
+    """Where an event stream starts: after the event `after_id`, or at the RFC 3339 timestamp `since`."""
 
     after_id: int | None = None
     since: str = ""
@@ -61,9 +61,10 @@ class Start:
 
 @dataclass(frozen=True)
 class Kinds:
-    """Selects events.
+    """A filter for events.
 
-    `types`: "node." selects all types that begin with it; empty selects all types. `user`: "" for events of all users.
+    In `types`, a prefix such as "node." matches every type that starts with it. An empty `types` matches all types, and
+    an empty `user` matches all users.
     """
 
     types: Sequence[str] = ()
@@ -71,7 +72,7 @@ class Kinds:
 
 
 def is_selling(settings: pb.SiteSettings) -> bool:
-    """Return whether the drive sells storage. Gateways before 0.5.0 do not say, and always sell."""
+    """Return whether the server sells storage. Gateways before 0.5.0 omit this field and always sell."""
     return settings.sells or not settings.HasField("sells")
 
 
@@ -112,7 +113,7 @@ class AdminClient:
         return self._gateway.call(self._admin.ReclaimSpace, request, RECLAIM_TIMEOUT_S)
 
     def events(self, kinds: Kinds, start: Start, stop_at_end: bool = False) -> Iterator[pb.SystemEvent]:
-        """Yield events in order. Then wait for new events, unless `stop_at_end` is set."""
+        """Yield past events in order, then wait for new ones unless `stop_at_end` is set."""
         request = pb.StreamEventsRequest(
             admin_key=self._key,
             after_id=start.after_id,
@@ -124,11 +125,11 @@ class AdminClient:
         return self._gateway.stream(self._admin.StreamSystemEvents, request)
 
     def last_events(self, kinds: Kinds, limit: int) -> list[pb.SystemEvent]:
-        """Return the newest `limit` events of these kinds, oldest first."""
+        """Return the latest `limit` events that match the filter, oldest first."""
         newest = self.status().last_event_id
         back = limit
         while True:
-            # This range of IDs also contains events of other kinds. If too few match, search a larger range.
+            # The ID range includes events that don't match the filter, so widen it until there are enough matches.
             after_id = max(0, newest - back)
             found = deque(self.events(kinds, Start(after_id), stop_at_end=True), limit)
             if len(found) >= limit or not after_id:
@@ -143,7 +144,7 @@ class AdminClient:
         self._gateway.call(self._admin.AnnounceExport, request, COUNT_TIMEOUT_S)
 
     def export_chunks(self, proof: str, chunk_ids: Sequence[str]) -> Iterator[tuple[bytes, str]]:
-        """Yield the stored bytes of each chunk, with "" or the code of the error that made it unreadable."""
+        """Yield (stored bytes, error code) for each chunk. The error code is "" if the chunk could be read."""
         request = pb.ExportChunksRequest(admin_key=self._key, proof=proof, chunk_ids=chunk_ids)
         parts = []
         for reply in self._gateway.stream(self._admin.ExportChunks, request):
@@ -172,11 +173,12 @@ class AdminClient:
             raise self._gateway.error_of(failure) from failure
 
     def restore(self, pieces: Iterable[bytes], *, is_later: bool = False) -> pb.RestoreMetadataResponse:
-        """Stream a backup of the metadata to the gateway, which must be empty, and restore it.
+        """Stream a metadata backup to an empty gateway and restore it.
 
-        `is_later`: the gateway was restored already, and this is a newer backup. The gateway then only ends the
-        links, shares and accounts that had ended by that backup's time. Raises: GatewayNotEmpty, NotRestored,
-        BackupUnreadable, and what `pieces` raises.
+        Set `is_later` if the gateway has already been restored and this is a newer backup. The gateway then only
+        disables the links, shares and accounts that were no longer active when that backup was made.
+
+        Raises: GatewayNotEmpty, NotRestored, BackupUnreadable, and anything that `pieces` raises.
         """
         faults: list[Exception] = []
         try:
@@ -189,9 +191,9 @@ class AdminClient:
     def _restoring(
         self, pieces: Iterable[bytes], faults: list[Exception], is_later: bool
     ) -> Iterator[pb.RestoreMetadataRequest]:
-        """Yield the requests of `restore`. Append an exception of `pieces` to `faults`.
+        """Yield the requests for `restore`, recording in `faults` any exception that `pieces` raises.
 
-        gRPC reads this iterator in a separate thread, and would not pass the exception on.
+        gRPC consumes this iterator in a separate thread and doesn't propagate the exception.
         """
         try:
             yield pb.RestoreMetadataRequest(admin_key=self._key, is_later=is_later)
@@ -204,10 +206,10 @@ class AdminClient:
     def restored_access(
         self, user: str = "", *, with_accounts: bool, action: str = "", page_size: int = 0, page_token: str = ""
     ) -> pb.ReviewRestoredAccessResponse:
-        """Return a page of the links and shares that a restore brought back, with their counts.
+        """Return a page of the links and shares that a restore brought back, along with their counts.
 
-        `action`: "suspend" or "resume" changes them, and "" only lists them. `user`: only those of this account.
-        `with_accounts`: include the restored accounts themselves.
+        `action` is "suspend" or "resume" to change them, or "" to only list them. `user` limits the result to one
+        account. `with_accounts` includes the restored accounts themselves.
         """
         request = pb.ReviewRestoredAccessRequest(
             admin_key=self._key,
@@ -238,7 +240,7 @@ class AdminClient:
     # Accounts
 
     def users(self, search: str = "", limit: int = 0) -> Iterator[pb.UserInfo]:
-        """Yield up to `limit` accounts whose e-mail address or name contains `search`. A limit of 0 yields all."""
+        """Yield up to `limit` accounts (0 for all) whose email address or name contains `search`."""
         return islice(self._users(search, min(limit or PAGE, PAGE)), limit or None)
 
     def _users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
@@ -247,18 +249,18 @@ class AdminClient:
             yield from reply.users
 
     def user(self, who: str) -> pb.UserDetailsResponse:
-        """Return the details of an account. `who`: its e-mail address or ID. Raises: UserUnknown."""
+        """Return an account's details, given its email address or ID. Raises: UserUnknown."""
         request = pb.UserDetailsRequest(admin_key=self._key, user_id=who)
         return self._gateway.call(self._admin.GetUserDetails, request)
 
     def account(self, who: str) -> pb.UserInfo:
-        """Return an account. `who`: its e-mail address or ID. Raises: UserUnknown."""
+        """Return an account, given its email address or ID. Raises: UserUnknown."""
         return self.user(who).user
 
     def set_quota(
         self, who: str, quota_bytes: int, expected_bytes: int, *, follows_disks: bool = False
     ) -> pb.SetQuotaResponse:
-        """Change the quota of an account. Raises: QuotaMoved if the current quota is not `expected_bytes`."""
+        """Change an account's quota. Raises: QuotaMoved if the current quota isn't `expected_bytes`."""
         request = pb.SetQuotaRequest(
             admin_key=self._key,
             user=who,
@@ -310,9 +312,9 @@ class AdminClient:
         return self._gateway.call(self._admin.StartRepair, request, COUNT_TIMEOUT_S)
 
     def scrub(self, node_id: str) -> list[str]:
-        """Start a scrub, which reads all chunks of a node and checks them. Return the IDs of the scrubbed nodes.
+        """Start a scrub, which reads and verifies every chunk on a node.
 
-        `node_id`: "" for all nodes.
+        Pass "" as `node_id` to scrub all nodes. Return the IDs of the nodes being scrubbed.
         """
         request = pb.StartScrubRequest(admin_key=self._key, node_id=node_id)
         return list(self._gateway.call(self._admin.StartScrub, request, COUNT_TIMEOUT_S).node_ids)
@@ -320,7 +322,7 @@ class AdminClient:
     # Payments
 
     def payments(self, wanted: PaymentFilter, limit: int = 0) -> Iterator[pb.PaymentRecord]:
-        """Yield up to `limit` payments, newest first. A limit of 0 yields all."""
+        """Yield up to `limit` payments (0 for all), newest first."""
         return islice(self._payments(wanted, min(limit or PAGE, PAGE)), limit or None)
 
     def _payments(self, wanted: PaymentFilter, page_size: int) -> Iterator[pb.PaymentRecord]:
@@ -339,15 +341,15 @@ class AdminClient:
             yield from reply.payments
 
     def payment_totals(self, wanted: PaymentFilter) -> pb.PaymentTotalsResponse:
-        """Return totals over payments of all statuses. Of the filter, only the user and the times apply."""
+        """Return payment totals across all statuses. Only the filter's user and time range apply."""
         request = pb.PaymentTotalsRequest(admin_key=self._key, user=wanted.user, since=wanted.since, until=wanted.until)
-        # The timeout is long, because the gateway requests the balance from Campay.
+        # Use a long timeout, because the gateway fetches the balance from Campay.
         return self._gateway.call(self._admin.GetPaymentTotals, request, CAMPAY_TIMEOUT_S)
 
     def payment(self, beginning: str) -> pb.PaymentRecord:
-        """Return the payment whose ID begins with `beginning`.
+        """Return the payment with the given ID prefix.
 
-        Raises: PaymentUnknown; UsageWrong if there are several.
+        Raises: PaymentUnknown; UsageWrong if several payments match.
         """
         return named(beginning, self.payments(PaymentFilter(id_begins=beginning.strip().lower())))
 
@@ -373,10 +375,11 @@ class AdminClient:
     def confirm_payment(
         self, payment_id: str, transaction_id: str, amount: int, difference: str, claimed_id: str | None = None
     ) -> pb.PaymentRecord:
-        """Confirm a claimed transfer with the transaction ID and the amount from the operator's statement.
+        """Confirm a claimed transfer, using the transaction ID and amount from the admin's statement.
 
-        `difference` is a `transfers.Difference`, which says what to sell if the amount is not the ordered one, or "".
-        With `claimed_id`, which is the buyer's ID or "", the transaction may be another one than she has claimed.
+        `difference` is "" or a `transfers.Difference`, which decides what the customer gets if the amount doesn't match
+        the order. To attach a different transaction from the one the customer claimed, pass `claimed_id`: the
+        transaction ID that they entered, or "" if there is none.
         """
         request = pb.ConfirmPaymentRequest(
             admin_key=self._key,
@@ -416,7 +419,7 @@ class AdminClient:
         return self._gateway.call(self._admin.GetForwarder, pb.GetForwarderRequest(admin_key=self._key)).forwarder
 
     def set_forwarder(self, request: pb.SetForwarderRequest) -> str:
-        """Return the address for the phone, or "" if no new key was requested."""
+        """Update the SMS forwarder's settings. Return the phone's URL, or "" if no new key was requested."""
         request.admin_key = self._key
         return self._gateway.call(self._admin.SetForwarder, request).url
 
@@ -441,7 +444,7 @@ class AdminClient:
         return list(self._gateway.call(self._admin.ListAdminKeys, request).keys)
 
     def master_keys(self) -> list[pb.MasterKeyInfo]:
-        """List the master keys, the one in use first. The reply has their IDs, but not the keys themselves."""
+        """List the master keys, starting with the active key. Only their IDs are returned, not their values."""
         request = pb.ListMasterKeysRequest(admin_key=self._key)
         return list(self._gateway.call(self._admin.ListMasterKeys, request, COUNT_TIMEOUT_S).keys)
 
@@ -449,7 +452,7 @@ class AdminClient:
         request = pb.RevokeAdminKeyRequest(admin_key=self._key, name=name)
         self._gateway.call(self._admin.RevokeAdminKey, request)
 
-    # Public links
+    # Users, invitations, vouchers, site settings and public links
 
     def create_user(self, email: str, name: str, quota_bytes: int | None, *, notify: bool) -> pb.UserInfo:
         request = pb.CreateUserRequest(
@@ -507,7 +510,10 @@ class AdminClient:
         return self._gateway.call(self._admin.GetSite, request, VIEW_TIMEOUT_S)
 
     def set_tiers(self, tiers: Iterable[pb.TierSetting], currency: str) -> pb.SiteResponse:
-        """Replace the tiers. Raises: CurrencyChanged if the drive no longer has the `currency` of their prices."""
+        """Replace the tiers, whose prices are in `currency`.
+
+        Raises: CurrencyChanged if the server no longer uses that currency.
+        """
         settings = pb.SiteSettings(tiers=tiers, currency=currency)
         request = pb.SetSiteRequest(admin_key=self._key, settings=settings, change=["tiers"])
         return self._gateway.call(self._admin.SetSite, request, VIEW_TIMEOUT_S).site

@@ -1,4 +1,4 @@
-"""Follow the gateway's event stream. After a lost connection, continue it without missing or repeating an event."""
+"""Follow the gateway's event stream, resuming after a lost connection without skipping or repeating events."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 RETRY_S = 1.0
-# Temporary errors: the gateway is stopping, offline or starting.
+# Errors raised while the gateway is stopping, offline or starting.
 PASSING = (Unavailable, TooSlow, Internal)
 
 
@@ -27,18 +27,18 @@ def follow(
     notice: Callable[[CloudError | None], object],
     pause: Callable[[float], object] = time.sleep,
 ) -> Iterator[pb.SystemEvent]:
-    """Yield events without end, and reconnect whenever the connection is lost.
+    """Yield events indefinitely, reconnecting whenever the connection is lost.
 
-    `notice` is called with the error when the connection is lost, and with None when it works again.
+    `notice` is called with the error when the connection is lost, and with None when it's restored.
 
-    Raises: every error that is not temporary, such as AdminKeyWrong.
+    Raises: any error that isn't transient, such as AdminKeyWrong.
     """
     is_lost = False
     while True:
         try:
             if is_lost:
-                # Call `status` to learn whether the gateway works again. The event stream would stay silent until the
-                # next event.
+                # Use `status` to find out whether the gateway is back. The event stream wouldn't send anything until
+                # the next event.
                 client.status()
                 is_lost = False
                 notice(None)

@@ -1,6 +1,6 @@
-"""Command-line options of `admin`, `certs` and `secrets`.
+"""Command-line options for `admin`, `certs` and `secrets`.
 
-Every start of the program imports this module, so it must import little itself.
+This module is imported every time the program starts, so keep its own imports to a minimum.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import argparse
 from cloudgrpc.terminal.flags import add_ask_nothing, add_trust_flags, add_yes
 from cloudgrpc.terminal.language import tr
 
-# The subcommands of `admin`: a module of admin/commands, a usage that begins with the name, and its help.
+# The `admin` subcommands, as (module in admin/commands, usage starting with the subcommand's name, help text).
 _USAGES = (
     ("accounts", "quota WHO SIZE", "change an account's quota"),
     (
@@ -76,7 +76,7 @@ _USAGES = (
     ("payments", "payment refund ID --reason TEXT", "mark a payment as refunded and remove the\nstorage it added"),
     ("payments", "payment close ID --reason TEXT", "close a payment that won't complete"),
 )
-# These open the database directly, without a gateway. Their modules are in servers/database.
+# Subcommands that open the database directly, without a gateway. Their modules are in servers/database.
 ON_DATABASE = {
     usage.split()[0]: f"cloudgrpc.servers.database.{module}"
     for module, usage, _ in _USAGES
@@ -269,7 +269,7 @@ Rotate a secret without downtime. Each step tells you what to run next:
 
 
 def on_database_parser(subcommand: str, common: argparse.ArgumentParser) -> argparse.ArgumentParser:
-    """Build the parser of a subcommand that opens the database directly, while no gateway uses it."""
+    """Build the parser for a subcommand that opens the database directly, while no gateway is using it."""
     parser = argparse.ArgumentParser(
         prog=f"cloudgrpc admin {subcommand}", parents=[common], formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -302,7 +302,7 @@ gateways that use the database. Chunks in the nodes' folders won't be deleted.""
 
 
 def add_move_flags(parser: argparse.ArgumentParser) -> argparse._MutuallyExclusiveGroup:
-    """Add the flags that `move` and `admin move` share, and return the group of those that choose the step."""
+    """Add the flags shared by `move` and `admin move`. Return the group of flags that select the step."""
     add_ask_nothing(parser)
     parser.add_argument(
         "--force", action="store_true", help=tr("with --cancel: cancel even if another server has taken over")

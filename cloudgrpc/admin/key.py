@@ -1,4 +1,4 @@
-"""Find the admin key in the settings or in the data folder, or ask the user for it."""
+"""Read the admin key from the settings or the data folder, or prompt for it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def admin_key(config: Config, *, may_ask: bool = True) -> str:
     """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if other users can read the file."""
     path = folder_of(config) / "admin.key"
-    # The file exists only on the machine of the gateway.
+    # The file only exists on the gateway's machine.
     key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip()
     if not key and may_ask:
         key = _ask_for_key()
@@ -28,7 +28,7 @@ def admin_key(config: Config, *, may_ask: bool = True) -> str:
 
 
 def _ask_for_key() -> str:
-    """Ask the user for the admin key. Return "" if there is no terminal or no answer."""
+    """Prompt for the admin key. Return "" if there's no terminal or no input."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         return ""
     try:

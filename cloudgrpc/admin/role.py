@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def run(config: Config, args: argparse.Namespace) -> int:
-    """Run the subcommand or view in `args`. Without one, run the dashboard. Return the exit code."""
+    """Run the subcommand or view in `args`, or the dashboard by default. Return the exit code."""
     try:
         if args.words:
             return _run_subcommand(config, args)
@@ -40,7 +40,7 @@ def _show_view(config: Config, args: argparse.Namespace) -> int:
     wanted = view.wanted(args)
     with gateway_of(config, args) as gateway:
         client = AdminClient(gateway, admin_key(config))
-        # The options were valid, but are read again, because spans count from the cluster's time.
+        # The options are already validated. Parse them again because relative times must use the cluster's clock.
         if args.since or args.until:
             wanted = view.wanted(args, client.now())
         return view.show(client, wanted) or Exit.OK
@@ -53,7 +53,7 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
         raise UsageWrong(reason=f"the dashboard requires a terminal; in scripts, use {flags} with --json")
     with gateway_of(config, args) as gateway:
         client = AdminClient(gateway, admin_key(config))
-        # This call raises errors, such as that of a wrong key, before the dashboard fills the screen.
+        # Make a request first, so that errors such as a wrong key appear before the dashboard takes over the screen.
         client.status()
         from cloudgrpc.admin.dashboard import app
 
@@ -76,7 +76,9 @@ def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
-    """Parse a subcommand. In the result, `handler(client, result)` runs it, and may return an exit code.
+    """Parse a subcommand's arguments.
+
+    To run the subcommand, call `options.handler(client, options)` on the result. The handler may return an exit code.
 
     Raises: UsageWrong; SystemExit for --help.
     """
@@ -84,7 +86,7 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
         known = ", ".join({**selection.VIEWS, **SUBCOMMANDS})
         raise UsageWrong(reason=f"unknown subcommand {words[0]!r}; choose from: {known}")
     module = importlib.import_module(SUBCOMMANDS[words[0]])
-    # A module has the function `parsed` if it makes checks that its parser cannot make.
+    # A module defines its own `parsed` function if it needs validation that its parser can't do.
     has_checks = hasattr(module, "parsed")
     options: argparse.Namespace = (
         module.parsed(words) if has_checks else module.parser_of(words[0]).parse_args(words[1:])
@@ -94,5 +96,5 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
 
 def gateway_of(config: Config, args: argparse.Namespace) -> Gateway:
     address = gateway_address(args.gateway) if args.gateway else config.gateway_address
-    # Root must leave no file in the home of the services' user.
+    # When running as root, don't leave any files in the service user's home folder.
     return connect(config, address, wants_system=args.tls, remembers=args.invocation.service_home is None)

@@ -1,4 +1,4 @@
-"""The protocols that gateway and nodes serve. They translate messages to actions and back.
+"""The protocols served by the gateway and nodes. They translate between messages and actions.
 
-They also apply the rules around every call (`calls`), and those of their own protocol.
+They also enforce the rules common to all requests (`calls`), as well as their own protocol's rules.
 """

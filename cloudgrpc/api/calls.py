@@ -1,6 +1,7 @@
-"""Apply the same rules to a call in every protocol: rate limits, read-only mode, credentials, counting and errors.
+"""Apply the same rules to requests in every protocol: rate limits, read-only mode, credentials, metrics and errors.
 
-Each RPC declares its rule in the proto. The gRPC server and the HTTP routes translate between their protocol and this.
+Each RPC declares its access rule in the proto. The gRPC server and the HTTP routes adapt their protocols to this
+module.
 """
 
 from __future__ import annotations
@@ -38,14 +39,15 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The full name of every method begins with this, as in /cloudstorage.FileService/ListFiles.
+# The prefix of every full method name, as in /cloudstorage.FileService/ListFiles.
 PREFIX = "/cloudstorage."
 
 NODE_SERVICE = f"{PREFIX}NodeService/"
 ADMIN_SERVICE = f"{PREFIX}AdminService/"
-# These wait for their turn, so that sign-in, payments, operators and nodes are served first.
+# Services whose requests can be queued, so that sign-in, payments, admins and nodes are served first.
 DEFERRABLE = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
-# A stopped drive refuses every other call that does more than read. These change nothing that a move must keep.
+# The only non-read requests allowed while the server is stopped for a move. They don't change anything that the move
+# has to preserve.
 WHILE_STOPPED = (
     NODE_SERVICE,
     *(
@@ -77,17 +79,18 @@ NEXT_ROLE = {Role.VIEW: Role.OPERATE, Role.OPERATE: Role.OWN}
 
 
 def is_change(method: str) -> bool:
-    """Return whether a read-only drive or access key refuses this method."""
-    # Health checks and the console's sign-in have no rule.
+    """Return whether this method is rejected when the server or the access key is read-only."""
+    # Health checks and admin console sign-in don't have a rule.
     rule = rules().get(method.removeprefix(PREFIX))
     return rule is not None and rule.effect == pb.Rule.WRITES
 
 
 @dataclass(frozen=True)
 class GuardedRpc:
-    """An RPC as protocols get it. `answer(request)` checks the credentials, and then runs the servicer's method.
+    """An RPC wrapped in its access check. `answer(request)` checks credentials, then calls the servicer's method.
 
-    For a stream of requests it takes the first one and the rest. For a stream of answers it also takes the context.
+    For a client-streaming RPC, `answer` takes the first request and an iterator over the rest. For a server-streaming
+    RPC, it also takes the context.
     """
 
     method: MethodDescriptor
@@ -95,14 +98,17 @@ class GuardedRpc:
 
 
 class Guard:
-    """Check the credentials that the rule of an RPC demands, and give its servicer the caller."""
+    """Check the credentials required by an RPC's rule, and pass the authenticated caller to the servicer."""
 
     def __init__(self, accounts: Accounts, admins: AdminKeys) -> None:
         self._accounts = accounts
         self._admins = admins
 
     def rpcs_of(self, *servicers: object) -> list[GuardedRpc]:
-        """Return the RPCs of servicers, whose classes have the names of their services. Raises: as `rules`."""
+        """Return the servicers' RPCs, wrapped in access checks. Raises: as `rules`.
+
+        Each servicer's class must have the same name as its service.
+        """
         return [
             GuardedRpc(method, self._guarded(method, getattr(servicer, method.name)))
             for servicer in servicers
@@ -110,7 +116,7 @@ class Guard:
         ]
 
     def _guarded(self, method: MethodDescriptor, serve: Callable[..., Any]) -> Callable[..., Any]:
-        """Wrap an RPC's handler, so that its access rule is checked first and it receives the resulting caller."""
+        """Wrap an RPC handler so that it runs after the access check and receives the authenticated caller."""
         rule = rules()[name_of(method)]
 
         async def answer(request: object, *more: object) -> object:
@@ -124,11 +130,11 @@ class Guard:
         return stream if inspect.isasyncgenfunction(serve) else answer
 
     async def _caller(self, method: MethodDescriptor, rule: pb.Rule, request: Any) -> Caller | Operator | None:
-        """Check the credentials in a request against its RPC's rule. Return the account's caller, an operator, or None.
+        """Check a request's credentials against the RPC's rule. Return the calling user, the admin, or None.
 
         A proof is a secret in the request, such as a verification token. `reader` and `writer` accept a session or an
-        access key, and `writer` refuses a read-only key. `caller` and `owner` accept only a session, and `owner` also
-        that of a closed account.
+        access key, but `writer` rejects read-only keys. `caller` and `owner` only accept a session, and `owner` accepts
+        it even if the account is closed.
         """
         is_anonymous = rule.callers == pb.Rule.ANYBODY_OR_SESSION and not request.session_token
         # A proof is checked by the action that uses it.
@@ -148,7 +154,7 @@ class Guard:
                 return _check_import_scope(await accounts.owner(token), method, rule)
             case pb.Rule.SESSION | pb.Rule.ANYBODY_OR_SESSION:
                 return _check_import_scope(await accounts.caller(token), method, rule)
-        # The remaining callers are machines, which only NodeService identifies.
+        # The remaining caller types are machines, which only NodeService can authenticate.
         raise NotOffered(method=method.name)
 
 
@@ -164,17 +170,20 @@ def _token_in(request: Any) -> str:
 
 
 def count(meters: Meters, method: str, began: float, status: str) -> None:
-    """Count a call that ended. `began`: by `clock.monotonic`. `status`: gRPC's name for how it ended."""
+    """Record metrics for a finished request.
+
+    `began` comes from `clock.monotonic`, and `status` is the name of a gRPC status code.
+    """
     meters.count_request(method.removeprefix("/"), status, clock.monotonic() - began)
 
 
 def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
-    """Return the error that the caller gets for a failure, and log it.
+    """Log an exception and return the error to send to the client.
 
-    `on_error(method, error)` is called for every CloudError. Other exceptions become Internal with a reference to the
-    log, because their text may reveal internals.
+    `on_error(method, error)` is called for every CloudError. Other exceptions could reveal internal details, so they're
+    replaced by Internal, with a reference to the log entry.
     """
-    # The generated servicers raise this error for methods that are missing.
+    # The generated servicers raise this for unimplemented methods.
     if isinstance(error, NotImplementedError):
         return NotOffered(method=method.rpartition("/")[2])
     if isinstance(error, CloudError):
@@ -187,7 +196,7 @@ def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
 
 
 class Calls:
-    """Admit the calls of all protocols, and run those of protocols without interceptors."""
+    """Admission control for requests in all protocols. Also runs requests for protocols that have no interceptors."""
 
     def __init__(
         self,
@@ -209,29 +218,29 @@ class Calls:
         self._on_error = on_error
 
     async def admit(self, method: str, visitor: Visitor) -> None:
-        """Record who makes this call, and count it for the caller's address. Calls to NodeService are not counted.
+        """Record who is making this request, and count it against their IP address's rate limit.
 
-        Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
+        NodeService requests aren't counted. Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
         """
         VISITOR.set(visitor)
         if visitor.host and not method.startswith(NODE_SERVICE):
             self._limiter.take(visitor)
         if method.startswith(DEFERRABLE):
-            # Under overload, these calls wait for their turn or are refused.
+            # When the gateway is overloaded, these requests are queued or rejected.
             await self._overload.admit(visitor.host)
         rule = rules().get(method.removeprefix(PREFIX))
         is_reading = rule is None or rule.effect == pb.Rule.READS
-        # Nodes must be able to connect for that check, and admins to see how it's going.
+        # Nodes must be able to connect during the startup check, and admins must be able to see its progress.
         if rule is not None and not method.startswith((NODE_SERVICE, ADMIN_SERVICE) if is_reading else NODE_SERVICE):
             await self._wait_for_first_check()
-        # If the drive stops for a move during this call, its later transactions fail, so that the last backup misses
-        # nothing.
+        # If the server is stopped for a move during this request, its remaining transactions fail, so the final backup
+        # doesn't miss anything.
         self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(WHILE_STOPPED))
         if is_change(method):
             await self._restore_mode.check()
 
     async def run(self, method: str, visitor: Visitor, work: Callable[[], Awaitable[None]]) -> None:
-        """Run `work` as a call of this method. Raises: CloudError for every failure, ready to be reported."""
+        """Run `work` as a request to `method`. Raises: CloudError for every failure, ready to send to the client."""
         began = clock.monotonic()
         status = "CANCELLED"
         try:

@@ -1,6 +1,7 @@
-"""Bound the elements and texts of a request before protobuf parses it.
+"""Limit a request's element count and string lengths before protobuf parses it.
 
-The caller's token is inside the message, so it cannot be checked earlier. 4 MiB can hold two million empty elements.
+The caller's token is inside the message, so the request can't be authenticated before parsing. A 4 MiB message can
+contain two million empty elements.
 """
 
 from __future__ import annotations
@@ -15,21 +16,24 @@ if TYPE_CHECKING:
 
     from google.protobuf.descriptor import Descriptor
 
-# This counts the fields and the items of lists, on all levels together. A full batch of small files has about 800.
+# The limit on fields and list items, summed over all nesting levels. A full batch of small files has about 800.
 MAX_ELEMENTS = 4096
 
 MAX_TEXT_BYTES = 64 << 10
 TOO_MANY = f"must have at most {MAX_ELEMENTS} elements"
 
-# These are two of protobuf's wire types.
+# Protobuf wire types.
 _VARINT = 0
 _WITH_LENGTH = 2
 _FIXED_BYTES = {1: 8, 5: 4}
 
 
 def check(packed: bytes, kind: Descriptor) -> None:
-    """Check an encoded message. An invalid one passes, because the parser refuses it. Raises: InvalidField."""
-    # A shorter message cannot have too many elements, because each takes two bytes or more.
+    """Check a serialised message against the limits.
+
+    Malformed messages are let through, because the parser will reject them. Raises: InvalidField.
+    """
+    # Each element takes at least two bytes, so a shorter message can't have too many.
     if len(packed) > 2 * MAX_ELEMENTS:
         for count, name in enumerate(_fields(packed, 0, len(packed), kind), 1):
             if count > MAX_ELEMENTS:
@@ -37,7 +41,10 @@ def check(packed: bytes, kind: Descriptor) -> None:
 
 
 def _fields(packed: bytes, at: int, end: int, kind: Descriptor) -> Iterator[str]:
-    """Yield the name of each element, also within inner messages. Raises: InvalidField for a long text."""
+    """Yield the field name of each element, including those in nested messages.
+
+    Raises: InvalidField if a string is too long.
+    """
     while at < end:
         tag, at = read_varint(packed, at)
         field = kind.fields_by_number.get(tag >> 3)

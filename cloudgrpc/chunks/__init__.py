@@ -1,1 +1,1 @@
-"""Chunk stores: one interface for a disk, a remote node and several stores together."""
+"""Chunk stores: a common interface for a local disk, a remote node, or a group of stores."""

@@ -1,6 +1,6 @@
-"""The chunk, and the interface of every chunk store.
+"""The `Chunk` type and the interface shared by all chunk stores.
 
-The stores for a disk, for a bucket, for a remote node and for several replicas all implement `ChunkStore`.
+The disk, bucket, remote node and replicated stores all implement `ChunkStore`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
 
-# No ID follows this one, so a node hardly reads its disk to list what comes after it.
+# The highest possible ID. A node can list the chunks after it with almost no disk access.
 LAST_ID = "f" * 32
 
 CHUNK_ID = re.compile(r"[0-9a-f]{32}\Z")
@@ -34,17 +34,17 @@ CHECKSUM = re.compile(r"[0-9a-f]{32}\Z")
 
 @dataclass
 class Chunk:
-    """The bytes of a chunk, the random ID under which they are stored, and their checksum in hex."""
+    """A chunk's data, the random ID that it's stored under, and its checksum in hex."""
 
     chunk_id: str
     data: bytes | memoryview
     checksum: str
-    # The StoreChunk request that holds this chunk; all replicas send the same one. `data` is then a view into it.
+    # The serialised StoreChunk request for this chunk, reused for every replica. If set, `data` is a view into it.
     wire: bytes | None = field(default=None, repr=False, compare=False)
 
     @classmethod
     def of_parts(cls, chunk_id: str, parts: Sequence[bytes | memoryview]) -> Chunk:
-        """Build a chunk that is ready to send. The parts are copied once, into the request to the nodes."""
+        """Build a chunk that is ready to send. The parts are copied only once, straight into the node request."""
         checksum = checksum_of(*parts)
         packed, data = wire.pack_store_request(chunk_id, parts, checksum)
         return cls(chunk_id, data, checksum, packed)
@@ -54,7 +54,7 @@ class Chunk:
 class DiskUsage:
     """The disk usage that a node reports in a heartbeat.
 
-    `used_bytes` counts chunks without their headers. `problem` is None while the disk accepts new chunks.
+    `used_bytes` excludes chunk headers. `problem` is None as long as the disk accepts new chunks.
     """
 
     used_bytes: int
@@ -72,24 +72,25 @@ class DiskUsage:
 
 @dataclass(frozen=True)
 class FreeSpace:
-    """The free space of the disk itself, and the number of damaged chunks in quarantine."""
+    """The free space on the underlying disk, and the number of damaged chunks in quarantine."""
 
     free_bytes: int
     quarantined: int
 
 
 class ChunkStore(Protocol):
-    """Stores chunks by ID. Every method checks the IDs with `check_id` before it does anything else."""
+    """Stores chunks by ID. Every method validates its IDs with `check_id` before doing anything else."""
 
     @property
     def name(self) -> str:
         """The name that `put` returns for this store."""
 
     async def put(self, chunk: Chunk) -> tuple[str, ...]:
-        """Store a chunk durably, and return the names of the stores that hold it.
+        """Store a chunk durably, and return the names of the stores that now have it.
 
-        Storing the same chunk again changes nothing and is no error.
-        Raises: InvalidField, ChunkRefused (bytes do not match the checksum), DiskFull, DiskFailed, NodeUnavailable.
+        This is idempotent: storing the same chunk again succeeds and changes nothing.
+
+        Raises: InvalidField, ChunkRefused (data doesn't match the checksum), DiskFull, DiskFailed, NodeUnavailable.
         """
 
     async def get(self, chunk_id: str) -> Chunk:
@@ -99,77 +100,87 @@ class ChunkStore(Protocol):
         """
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
-        """Delete chunks, and return the IDs of those that are still here.
+        """Delete chunks, and return the IDs of any that couldn't be deleted.
 
-        A chunk that was not here counts as deleted. Raises: InvalidField, NodeUnavailable.
+        A chunk that doesn't exist counts as deleted. Raises: InvalidField, NodeUnavailable.
         """
 
     async def page(self, after: str, limit: int) -> list[str]:
-        """Return up to `limit` IDs of stored chunks, sorted and greater than `after` ("" for the first page)."""
+        """Return up to `limit` stored chunk IDs after `after`, in order. Pass "" for the first page."""
 
 
 class Fetching(ChunkStore, Protocol):
     """A store that can also return a chunk without verifying it."""
 
     async def fetch(self, chunk_id: str) -> Chunk:
-        """Return the chunk as `get` does, but unverified: the caller must compare the bytes with the checksum."""
+        """Return the chunk like `get`, but unverified. The caller must check the data against the checksum."""
 
 
 class NodeStore(ChunkStore, Protocol):
-    """A store in which a node keeps its chunks."""
+    """The store that contains a node's chunks."""
 
     capacity_bytes: int
     used_bytes: int
     chunk_count: int
-    # A scrub reads this many chunks concurrently.
+    # The number of chunks that a scrub reads concurrently.
     reads_at_once: int
 
     @property
     def identity(self) -> Identity:
-        """The node and the cluster to which the chunks belong."""
+        """The node and cluster that the chunks belong to."""
 
     @property
     def path(self) -> Path | str:
-        """The folder or URL of the chunks."""
+        """The folder or URL where the chunks are stored."""
 
     async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
-        """Store chunks with different IDs, and return None or the error for each. Raises: InvalidField."""
+        """Store chunks with distinct IDs, and return None or an error for each. Raises: InvalidField."""
 
     async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
-        """Return what `make` returns for the chunk, whose bytes are valid only until then. Raises: as `get`."""
+        """Call `make` with the chunk and return the result.
+
+        The chunk's data is only valid until `make` returns. Raises: the same errors as `get`.
+        """
 
     async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
-        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `max_bytes`."""
+        """For each ID, return the chunk, or the error that `get` would raise.
+
+        Raises: InvalidField if an ID is invalid or the chunks total more than `max_bytes`.
+        """
 
     async def adopt(self, cluster_id: str) -> None:
         """Assign this store to a cluster. Raises: NodeForeign, DiskFailed, NodeUnavailable."""
 
     async def usage(self) -> DiskUsage:
-        """Return what the node reports in a heartbeat. Raises: NodeUnavailable if it must not send one."""
+        """Return the usage to report in a heartbeat.
+
+        Raises: NodeUnavailable if the node must not send a heartbeat.
+        """
 
     async def free_space(self) -> FreeSpace:
         """Return the free space and the number of chunks in quarantine. Raises: DiskFailed."""
 
     def close(self) -> None:
-        """Release the store for other processes."""
+        """Release the store so that other processes can use it."""
 
 
 def check_id(chunk_id: str, field: str = "chunk_id") -> str:
-    """Return a valid ID unchanged. An invalid one must never become part of a path. Raises: InvalidField."""
+    """Validate a chunk ID and return it. An invalid ID must never be used in a path. Raises: InvalidField."""
     if not CHUNK_ID.match(chunk_id):
         raise InvalidField(field=field, reason="must be 32 hexadecimal digits")
     return chunk_id
 
 
 def check_after(after: str) -> str:
-    """Return a page token unchanged if it is a chunk ID or "". Raises: InvalidField."""
+    """Check that a page token is a chunk ID or "", and return it. Raises: InvalidField."""
     return check_id(after, "page_token") if after else after
 
 
 def expected(chunk: Chunk, checksum: str) -> Chunk:
     """Return the chunk if it has the expected checksum.
 
-    Other bytes under this ID count as damage, even if they match the checksum that the store keeps with them.
+    Any other data under this ID counts as corruption, even if it matches the checksum stored with it.
+
     Raises: ChunkCorrupt.
     """
     if chunk.checksum != checksum:
@@ -178,7 +189,7 @@ def expected(chunk: Chunk, checksum: str) -> Chunk:
 
 
 def check_chunk(chunk: Chunk) -> None:
-    """Check the form of a chunk's ID and checksum. The store itself checks whether the bytes match.
+    """Validate the format of a chunk's ID and checksum. The store itself verifies that the data matches.
 
     Raises: InvalidField.
     """
@@ -188,11 +199,11 @@ def check_chunk(chunk: Chunk) -> None:
 
 
 def checksum_of(*parts: bytes | memoryview) -> str:
-    """Return the XXH3-128 checksum of the concatenated parts in hex.
+    """Return the XXH3-128 checksum of the concatenated parts, in hex.
 
-    It detects damage, but not forgery: somebody could construct two chunks with the same checksum. The BLAKE3 digest of
-    the whole content, which the client checks, proves that a file is what its owner sent.
-    Measured speed: 12 GiB/s, while BLAKE3 reaches 2.3 GiB/s. Other Python threads can run during the computation.
+    This detects corruption but not tampering: someone could construct two chunks with the same checksum. It's the
+    BLAKE3 digest of the whole content, checked by the client, that proves a file is what its owner uploaded. XXH3 was
+    measured at 12 GiB/s, against 2.3 GiB/s for BLAKE3. Other Python threads can run during the computation.
     """
     checksum = xxhash.xxh3_128()
     for part in parts:

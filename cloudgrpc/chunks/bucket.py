@@ -1,4 +1,6 @@
-"""Read and write the objects below one prefix of S3, Google Cloud Storage or Azure. Only this module knows obstore."""
+"""Read and write objects under a prefix in S3, Google Cloud Storage or Azure. This is the only module that uses
+obstore.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 URL = re.compile(r"(s3|gs|az)://[a-z0-9][a-z0-9._-]{1,221}(/[A-Za-z0-9_][A-Za-z0-9._=-]{0,99}){0,8}/?\Z")
 ENDPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?(/[\w.-]*)*\Z", re.ASCII)
 PROVIDER_VARIABLES = ("AWS_", "GOOGLE_", "AZURE_", "AZURITE_")
-# Words in the library's reports and their meanings, the most specific first.
+# Substrings of obstore's error messages and what they mean, most specific first.
 CAUSES = {
     "InvalidCertificate": "its TLS certificate isn't trusted; check the ca_file setting",
     "BadScheme": "to use an http:// URL, set it as endpoint in [store]",
@@ -32,12 +34,12 @@ CAUSES = {
     "error sending request": "the connection failed",
 }
 
-# S3 lists at most this many objects in one reply.
+# The maximum number of objects in one S3 list response.
 LIST_PAGE = 1000
 
 
 class BucketError(Exception):
-    """A request failed after its retries. `status`: the HTTP status, or 0 without an answer."""
+    """A request failed, even after retries. `status` is the HTTP status, or 0 if there was no response."""
 
     def __init__(self, reason: str, status: int = 0) -> None:
         super().__init__(reason)
@@ -49,11 +51,11 @@ class BucketError(Exception):
 
 
 class Bucket:
-    """The objects below a prefix. Every method raises BucketError."""
+    """The objects under a prefix. Any method can raise BucketError."""
 
     def __init__(self, url: str, settings: Store) -> None:
-        """Check the settings, without a request. Raises: UsageWrong, StoreUnusable, LocalFile."""
-        # The message omits the URL, which may contain a password.
+        """Validate the settings without sending a request. Raises: UsageWrong, StoreUnusable, LocalFile."""
+        # Leave the URL out of the error message, since it may contain a password.
         if not URL.match(url):
             raise UsageWrong(
                 reason=(
@@ -65,7 +67,7 @@ class Bucket:
         self._client = _client(self.url, settings)
 
     async def read(self, key: str) -> memoryview | None:
-        """Return an object, or None if it or the whole bucket does not exist."""
+        """Return an object's content, or None if the object or the bucket doesn't exist."""
         with _failures(), contextlib.suppress(FileNotFoundError):
             return memoryview(await (await self._client.get_async(key)).bytes_async())
         return None
@@ -77,18 +79,18 @@ class Bucket:
 
     async def write(self, key: str, data: bytes) -> None:
         with _failures():
-            # One request, because the parts of an interrupted multipart upload stay and are billed.
+            # Use a single request: the parts of an interrupted multipart upload are left behind and still billed.
             await self._client.put_async(key, data, use_multipart=False)
 
     async def create(self, key: str, data: bytes) -> None:
-        """Write an object unless it exists. A server without conditional writes overwrites it."""
+        """Write an object unless it already exists. Servers without conditional writes overwrite it anyway."""
         from obstore.exceptions import AlreadyExistsError
 
         try:
             with _failures(), contextlib.suppress(AlreadyExistsError):
                 await self._client.put_async(key, data, mode="create")
         except BucketError as error:
-            # The status 501 (Not Implemented) means that the server has no conditional writes.
+            # 501 (Not Implemented) means that the server doesn't support conditional writes.
             if error.status != 501:
                 raise
             await self.write(key, data)
@@ -98,7 +100,7 @@ class Bucket:
             await self._client.delete_async(key)
 
     async def listing(self, folder: str, after: str = "") -> AsyncGenerator[tuple[str, int]]:
-        """Yield the keys below a folder that are greater than `after`, in order, with their sizes."""
+        """Yield the key and size of each object in a folder, in key order, starting after `after`."""
         with _failures():
             async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE):
                 for entry in page:
@@ -114,7 +116,7 @@ def _client(url: str, settings: Store) -> ObjectStore:
     from obstore.store import from_url
 
     if settings.credentials == "settings":
-        # obstore mixes these into any configuration, so a stray one could send the chunks to another server.
+        # obstore merges these variables into every configuration, so a stray one could send chunks to the wrong server.
         for name in [name for name in os.environ if name.startswith(PROVIDER_VARIABLES)]:
             del os.environ[name]
     retries: RetryConfig = {
@@ -125,13 +127,13 @@ def _client(url: str, settings: Store) -> ObjectStore:
     try:
         client: ObjectStore = from_url(url, client_options=_http_options(settings), retry_config=retries, **options)
     except (BaseError, ValueError):
-        # The library's message may quote the secret.
+        # Hide obstore's error message, which may include the secret.
         raise StoreUnusable(url=url, reason="the credentials or ca_file are incomplete or malformed") from None
     return client
 
 
 def _check_settings(url: str, settings: Store) -> None:
-    """Refuse values that fit no URL or header. The library would notice them only when it signs a request."""
+    """Reject values that are invalid in a URL or header. obstore would only notice when signing a request."""
     endpoint = ENDPOINT.match(settings.endpoint)
     if settings.endpoint and not (endpoint and int(endpoint["port"] or 0) <= 65535):
         raise StoreUnusable(url=url, reason="endpoint must be https://HOST[:PORT] or http://HOST[:PORT]")
@@ -142,7 +144,7 @@ def _check_settings(url: str, settings: Store) -> None:
 
 
 def _provider_options(url: str, settings: Store) -> dict[str, Any]:
-    """Translate the settings to the provider's names. Raises: StoreUnusable if credentials are missing."""
+    """Map the settings to the provider's option names. Raises: StoreUnusable if credentials are missing."""
     names = {
         "s3": {"endpoint": "endpoint", "region": "region", "key_id": "access_key_id", "secret": "secret_access_key"},
         "gs": {"endpoint": "base_url", "secret": "service_account_key"},
@@ -152,7 +154,7 @@ def _provider_options(url: str, settings: Store) -> dict[str, Any]:
     if missing and settings.credentials == "settings":
         raise StoreUnusable(url=url, reason=f'set {" and ".join(missing)}, or use credentials = "environment"')
     options = {name: getattr(settings, key) for key, name in names.items() if getattr(settings, key)}
-    # Chunks are deleted one by one anyway, and some servers lack the bulk request or answer it with 404.
+    # Chunks are deleted one at a time anyway, and some servers don't support bulk delete or respond to it with 404.
     return options | {"disable_bulk_delete": True} if url.startswith("s3") else options
 
 
@@ -180,7 +182,10 @@ def _failures() -> Iterator[None]:
 
 
 def _summary(report: str) -> BucketError:
-    """Reduce the library's report to its cause. The whole has dozens of lines, and may contain signed URLs."""
+    """Reduce an obstore error message to its cause.
+
+    The full message is dozens of lines long and may contain signed URLs.
+    """
     if status := re.search(r"status code: ((\d{3})[\w ]*)", report):
         code = re.search(r"<Code>(\w+)</Code>", report)
         return BucketError(f"HTTP {status[1]}" + (f" ({code[1]})" if code else ""), int(status[2]))

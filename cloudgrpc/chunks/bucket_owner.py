@@ -1,7 +1,8 @@
-"""Keep a prefix of an object store for one node of one cluster, and for one process of this node.
+"""Reserve an object store prefix for a single node in a single cluster, and for just one process running that node.
 
-The identity lies beside the chunks, so a node can start on any machine. Object stores have no locks that end with a
-process. So the process that joined last owns the prefix, and an earlier one stops when it reads that.
+The identity is stored next to the chunks, so the node can start on any machine. Object stores don't have locks that are
+released when a process exits. Instead, the process that joined most recently owns the prefix, and an older process
+stops when it sees that it has been replaced.
 """
 
 from __future__ import annotations
@@ -21,13 +22,13 @@ KEY = "identity.json"
 
 
 class Record(Identity, frozen=True):
-    """The content of identity.json. `process` names the process that joined the cluster last."""
+    """The content of identity.json. `process` identifies the process that joined the cluster most recently."""
 
     process: str = ""
 
 
 class BucketOwner:
-    """This process's claim on a prefix. Every method raises BucketError and StoreForeign."""
+    """This process's claim on a prefix. Any method can raise BucketError or StoreForeign."""
 
     def __init__(self, bucket: Bucket, identity: Identity) -> None:
         self.identity = identity
@@ -39,13 +40,15 @@ class BucketOwner:
     async def claim(cls, bucket: Bucket, node_id: str, instance_id: str = "") -> BucketOwner:
         """Open this node's prefix, or claim an empty one.
 
-        `instance_id`: the instance that the prefix must hold, if the node ran before. Raises: StoreMismatch otherwise.
+        If the node has run before, `instance_id` is the instance that the prefix must belong to.
+
+        Raises: StoreMismatch if it doesn't.
         """
         record = await _read(bucket)
         if record is None and not instance_id:
             await _refuse_used(bucket)
             await bucket.create(KEY, msgspec.json.encode(Record(node_id, secrets.token_hex(16))))
-            # The record is read back, because another node may have created it first.
+            # Read the record back, because another node may have created it first.
             record = await _read_existing(bucket)
         if record is not None and record.node_id != node_id:
             raise StoreForeign(url=bucket.url, owner=f"node {record.node_id}")
@@ -54,7 +57,10 @@ class BucketOwner:
         return cls(bucket, record)
 
     async def adopt(self, cluster_id: str) -> None:
-        """Assign the prefix to a cluster and to this process. Raises: NodeForeign; then nothing has changed."""
+        """Assign the prefix to a cluster and to this process.
+
+        Raises: NodeForeign, in which case nothing has changed.
+        """
         record = await self.check()
         if record.cluster_id not in {None, cluster_id}:
             raise NodeForeign(node_id=record.node_id, theirs=record.cluster_id, ours=cluster_id)
@@ -66,7 +72,7 @@ class BucketOwner:
 
     async def check(self) -> Record:
         """Confirm that the prefix can be read and is still ours."""
-        # This is noted before the read, because a read that overlaps `adopt` may return the older record.
+        # Capture the flag before reading, because a read that overlaps with `adopt` may return the old record.
         had_taken_over = self._has_taken_over
         record = await _read_existing(self._bucket)
         if record.instance_id != self.identity.instance_id:

@@ -1,11 +1,11 @@
-"""A chunk store below a prefix of an object store.
+"""A chunk store under a prefix in an object store.
 
-identity.json          see bucket_owner.py
-chunks/0/ … chunks/f/  chunks in the format of disk.py, by the first digit of their IDs
-quarantine/            damaged objects, kept for inspection
-probe                  written to test whether writing works
+    identity.json            see bucket_owner.py
+    chunks/0/ ... chunks/f/  chunks in the disk.py format, grouped by the first digit of the ID
+    quarantine/              damaged objects, kept for inspection
+    probe                    written to test whether writes work
 
-An outage raises NodeUnavailable. ChunkMissing or DiskFailed would make the gateway count intact copies as bad.
+An outage raises NodeUnavailable, because ChunkMissing or DiskFailed would make the gateway count intact copies as bad.
 """
 
 from __future__ import annotations
@@ -44,15 +44,15 @@ Answer = TypeVar("Answer")
 
 log = logging.getLogger(__name__)
 
-# One batch makes this many requests concurrently, because each takes tens of milliseconds in a cloud.
+# The number of concurrent requests per batch. Each request to a cloud provider takes tens of milliseconds.
 AT_ONCE = 32
 
-# These are the statuses for an object that was archived, or that the server has lost.
+# The HTTP statuses for an object that has been archived, or that the server has lost.
 UNREADABLE = frozenset({403, 500})
 
 
 class BucketStore:
-    """The chunk store of one node. Create it with `open`, and run `watch` while it serves."""
+    """A node's chunk store in an object store. Create it with `open`, and keep `watch` running while it's in use."""
 
     reads_at_once = 8
 
@@ -65,7 +65,8 @@ class BucketStore:
         self._owner = owner
         self._quarantined = 0
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
-        # A change without an answer may have happened. Such a chunk counts, with this length, until it is looked up.
+        # Lengths of chunks whose write or delete got no response, and so may or may not have happened. These chunks
+        # count towards usage until they're looked up.
         self._unconfirmed: dict[str, int] = {}
         self._outage = ""
         self._write_failure = ""
@@ -73,7 +74,7 @@ class BucketStore:
 
     @classmethod
     async def open(cls, bucket: Bucket, node_id: str, *, capacity_bytes: int, instance_id: str = "") -> BucketStore:
-        """Claim the prefix and count its chunks. Raises: as `BucketOwner.claim`."""
+        """Claim the prefix and count its chunks. Raises: the same errors as `BucketOwner.claim`."""
         store = cls(bucket, await BucketOwner.claim(bucket, node_id, instance_id), capacity_bytes)
         await _each(store._count_folder, [f"chunks/{digit:x}" for digit in range(16)])
         store._quarantined = len([key async for key, _ in bucket.listing("quarantine")])
@@ -107,11 +108,11 @@ class BucketStore:
             if chunk := _unpack(chunk_id, await self._read(chunk_id)):
                 return chunk
             async with self._lock(chunk_id):
-                # Read again: the damage may have happened on the way, or a writer may have replaced the object.
+                # Read again: the data may have been corrupted in transit, or a writer may have replaced the object.
                 stored = await self._read(chunk_id)
                 if chunk := _unpack(chunk_id, stored):
                     return chunk
-                # The gateway must learn of the damage even if the quarantine fails.
+                # The gateway must be told about the damage even if quarantining fails.
                 with contextlib.suppress(BucketError):
                     await self._quarantine(chunk_id, stored)
         raise ChunkCorrupt(chunk_id=chunk_id)
@@ -147,13 +148,13 @@ class BucketStore:
                 async for key, _ in listing:
                     if not _is_chunk(key):
                         continue
-                    # A list that is out of order would skip chunks, and the gateway would take those for lost.
+                    # An unsorted listing would skip chunks, and the gateway would consider them lost.
                     if key[-32:] <= (ids[-1] if ids else after):
                         raise BucketError("it doesn't list objects in order")
                     ids.append(key[-32:])
                     if len(ids) >= limit:
                         return ids[:limit]
-            # A prefix that has vanished lists as empty, so the store checks that it still exists.
+            # A deleted prefix looks the same as an empty one in a listing, so check that it still exists.
             await self._owner.check()
         return ids
 
@@ -162,7 +163,11 @@ class BucketStore:
             await self._owner.adopt(cluster_id)
 
     async def usage(self) -> DiskUsage:
-        """Raises: NodeUnavailable during an outage. Heartbeats then stop, so that the cluster restores the copies."""
+        """Return the usage to report in a heartbeat.
+
+        Raises: NodeUnavailable during an outage. This stops the heartbeats, so that the cluster re-replicates the
+        chunks.
+        """
         if self._outage:
             raise self._unavailable(self._outage)
         problem: problems.NodeProblem | None = None
@@ -176,16 +181,16 @@ class BucketStore:
         return FreeSpace(max(self.capacity_bytes - self.used_bytes, 0), self._quarantined)
 
     def close(self) -> None:
-        """Do nothing: the next process takes the prefix over."""
+        """Do nothing, since the next process will take over the prefix."""
 
     async def watch(self, interval_s: float) -> None:
-        """Call `check` until cancelled. Raises: StoreForeign."""
+        """Call `check` periodically until cancelled. Raises: StoreForeign."""
         while True:
             await asyncio.sleep(interval_s)
             await self.check()
 
     async def check(self) -> None:
-        """Find out whether the store can be read and written. Raises: StoreForeign if it is no longer ours."""
+        """Check whether the store is readable and writable. Raises: StoreForeign if it's no longer ours."""
         try:
             await self._owner.check()
         except BucketError as error:
@@ -202,7 +207,7 @@ class BucketStore:
         await _each(self._look_up, idle[:AT_ONCE])
 
     async def _probe(self) -> None:
-        """Try a small write after a chunk's write has failed. While it fails too, the node reports itself read-only."""
+        """Try a small test write after a failed chunk write. The node reports as read-only while this fails."""
         try:
             await self._bucket.write("probe", b"probe")
         except BucketError as error:
@@ -212,10 +217,10 @@ class BucketStore:
             self._is_probe_due = False
 
     async def _put(self, chunk: Chunk) -> None:
-        """Store a chunk unless it is stored intact. Any other readable object under its ID goes into quarantine."""
+        """Store a chunk unless an intact copy exists. Quarantine any other readable object with its ID."""
         chunk_id = chunk.chunk_id
         await self._confirm(chunk_id)
-        # Look first, because some servers ignore the condition of a conditional write.
+        # Read first, because some servers ignore the condition on a conditional write.
         try:
             stored = await self._bucket.read(_key(chunk_id))
         except BucketError as error:
@@ -231,7 +236,7 @@ class BucketStore:
         await self._write_new(chunk)
 
     async def _replace_unreadable(self, chunk: Chunk) -> None:
-        """Overwrite the object. Deleting it first could lose a copy that is unreadable only for now."""
+        """Overwrite an unreadable object. Deleting it first could lose a copy that's only temporarily unreadable."""
         size = await self._bucket.size(_key(chunk.chunk_id))
         if size is None:
             await self._write_new(chunk)
@@ -240,15 +245,15 @@ class BucketStore:
             self._count(0, len(chunk.data) - _length(size))
 
     async def _write_new(self, chunk: Chunk) -> None:
-        """Write a chunk that is not stored yet, and count it. Raises: DiskFull.
+        """Write a chunk that isn't stored yet, and add it to the usage counters. Raises: DiskFull.
 
-        If the write fails, the object may exist anyway. The chunk then stays in `_unconfirmed` until `_confirm` looks
-        it up.
+        Even if the write fails, the object may exist. The chunk then stays in `_unconfirmed` until `_confirm` looks it
+        up.
         """
         length = len(chunk.data)
         if self.used_bytes + length > self.capacity_bytes:
             raise DiskFull(node_id=self.name)
-        # The chunk is counted before the write, so that concurrent writers cannot overfill the node.
+        # Count the chunk before writing it, so that concurrent writers can't exceed the node's capacity.
         self._count(1, length)
         self._unconfirmed[chunk.chunk_id] = length
         await self._write(chunk)
@@ -262,7 +267,10 @@ class BucketStore:
             raise
 
     async def _read(self, chunk_id: str) -> memoryview:
-        """Return a chunk's object. Blame the chunk for a failure only if the rest of the prefix can be read."""
+        """Return a chunk's raw object.
+
+        A failure is only attributed to the chunk if the rest of the prefix is readable.
+        """
         try:
             stored = await self._bucket.read(_key(chunk_id))
         except BucketError as error:
@@ -299,7 +307,7 @@ class BucketStore:
                 await self._confirm(chunk_id)
 
     async def _confirm(self, chunk_id: str) -> None:
-        """Correct the usage counters if a write or deletion of this chunk ended without an answer."""
+        """Correct the usage counters if a write or delete of this chunk got no response."""
         if chunk_id in self._unconfirmed:
             if await self._bucket.size(_key(chunk_id)) is None:
                 self._count(-1, -self._unconfirmed[chunk_id])
@@ -311,7 +319,7 @@ class BucketStore:
                 self._count(1, _length(size))
 
     def _count(self, chunks: int, length: int) -> None:
-        # Objects that others changed after they were counted could make the sums negative.
+        # The totals could go negative if someone else modified objects after they were counted.
         self.chunk_count = max(self.chunk_count + chunks, 0)
         self.used_bytes = max(self.used_bytes + length, 0)
 
@@ -332,7 +340,10 @@ class BucketStore:
 
 
 async def _each(work: Callable[[Item], Awaitable[Answer]], items: Sequence[Item]) -> list[Answer | CloudError]:
-    """Return the result or the CloudError of `work` for each item. Any other error cancels the rest."""
+    """Run `work` on the items concurrently, and return the result or CloudError for each.
+
+    Any other exception cancels the remaining work.
+    """
     slots = asyncio.Semaphore(AT_ONCE)
 
     async def outcome(item: Item) -> Answer | CloudError:
@@ -367,7 +378,7 @@ def _header(chunk: Chunk) -> bytes:
 
 
 def _unpack(chunk_id: str, stored: memoryview) -> Chunk | None:
-    """Return the chunk in an object, or None if it is damaged."""
+    """Parse a stored object into a chunk, or return None if it's damaged."""
     data = stored[HEADER.size :]
     chunk = Chunk(chunk_id, data, checksum_of(data))
     return chunk if stored[: HEADER.size] == _header(chunk) else None

@@ -1,11 +1,11 @@
-"""Cache encrypted chunks on the gateway's disk, so that they need not come from the nodes again.
+"""Cache encrypted chunks on the gateway's disk, to avoid fetching them from the nodes again.
 
-Each priority has its own LRU list, and the lowest priority is evicted first. Files are written behind the caller's
-back, by one thread (write-behind).
+Each priority has its own LRU list, and the lowest priority is evicted first. A single background thread writes the
+files (write-behind).
 
-The cache never counts as a copy. It neither flushes nor verifies its files, so any of them may be lost or cut short at
-any moment. That is safe, because decrypting a chunk detects every damage. The cache checks no access either, because a
-reader gets the key to a chunk only after its access was checked.
+The cache never counts as a replica. Its files aren't flushed or verified, so any of them may be lost or truncated at
+any time. That's safe because decryption detects any corruption. The cache doesn't check permissions either, because a
+reader only gets a chunk's key after their access has been checked.
 """
 
 from __future__ import annotations
@@ -31,24 +31,24 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A file is named by the ID and the priority of its chunk.
+# A cache file's name consists of the chunk's ID and priority.
 FILE_NAME = re.compile(r"(?P<chunk_id>[0-9a-f]{32})\.(?P<priority>[0-3])")
 
-# A shorter chunk counts as this long. That limits the number of chunks, and so the memory that their index takes.
+# Smaller chunks are counted as this size. That limits the number of chunks, and therefore the index's memory use.
 MIN_COUNTED_BYTES = 32 << 10
 
-# Each priority may keep this fraction of the cache, even if higher priorities need the space.
+# The fraction of the cache that each priority can keep, even when higher priorities need the space.
 PROTECTED_SHARE = 0.2
 
-# An account that uses more than this fraction of a priority's bytes evicts its own chunks, not those of others.
+# An account that uses more than this fraction of a priority's bytes evicts its own chunks instead of other accounts'.
 MAX_SHARE_OF_ACCOUNT = 0.5
 
-# At most this many bytes wait in memory for the disk. While the disk is further behind, new chunks are not cached.
+# The maximum amount of data waiting in memory to be written. New chunks aren't cached while the backlog is full.
 MAX_UNWRITTEN_BYTES = 32 << 20
 
 
 class Priority(IntEnum):
-    """How much a chunk is worth keeping. The lowest priority is evicted first."""
+    """How valuable a chunk is to keep in the cache. The lowest priority is evicted first."""
 
     CONTENT = 0
     VIDEO_START = 1
@@ -57,14 +57,14 @@ class Priority(IntEnum):
 
 
 class _Indexed(NamedTuple):
-    """What the index knows of a chunk. `account` is the one that used the chunk last."""
+    """A chunk's index entry. `account` is the account that used the chunk most recently."""
 
     counted_bytes: int
     account: str
 
 
 class _FoundFile(NamedTuple):
-    """A file that an earlier process left in the folder. These tuples sort by age."""
+    """A cache file left by an earlier process. Instances sort by modification time."""
 
     modified_s: float
     chunk_id: str
@@ -73,26 +73,29 @@ class _FoundFile(NamedTuple):
 
 
 class ChunkCache:
-    """A cache of up to `max_bytes`, in a folder that no other process writes. It leaves `reserve_bytes` of the disk."""
+    """A cache of up to `max_bytes`, in a folder that no other process writes to.
+
+    It leaves `reserve_bytes` free on the disk.
+    """
 
     def __init__(self, folder: Path, max_bytes: int, reserve_bytes: int) -> None:
         self._folder = folder
         self._max_bytes = max_bytes
         self._reserve_bytes = reserve_bytes
-        # Each priority lists its chunks by ID, the least recently used first.
+        # For each priority, the chunks keyed by ID, least recently used first.
         self._index = {priority: OrderedDict[str, _Indexed]() for priority in Priority}
         self._used_bytes = dict.fromkeys(Priority, 0)
         self._used_bytes_by_account = {priority: Counter[str]() for priority in Priority}
         self._unwritten: dict[str, bytes | memoryview] = {}
         self._unwritten_bytes = 0
-        # A single thread writes and deletes all files, so that these operations keep their order.
+        # A single thread does all writes and deletes, so that they happen in order.
         self._writer = ThreadPoolExecutor(1, "cache-writer")
 
     def chunk_ids(self) -> list[str]:
         return [chunk_id for chunks in self._index.values() for chunk_id in chunks]
 
     def priority_of(self, chunk_id: str) -> Priority | None:
-        """Return the priority with which a chunk is cached, or None if it is not cached."""
+        """Return a chunk's cache priority, or None if it isn't cached."""
         for priority, chunks in self._index.items():
             if chunk_id in chunks:
                 return priority
@@ -104,7 +107,7 @@ class ChunkCache:
         if priority is None:
             return None
 
-        # Adding the chunk again makes it the most recently used one, and charges it to the current account.
+        # Re-adding the chunk marks it as most recently used and charges it to the current account.
         counted_bytes = self._remove_from_index(chunk_id, priority)
         self._add_to_index(chunk_id, priority, counted_bytes)
 
@@ -112,18 +115,18 @@ class ChunkCache:
             return self._unwritten[chunk_id]
         path = self._path(chunk_id, priority)
         try:
-            # Reading a small file takes less time than handing the work to a thread.
+            # Reading a small file directly is faster than handing it off to a thread.
             if counted_bytes == MIN_COUNTED_BYTES:
                 return _read(path, counted_bytes)
             return await asyncio.to_thread(_read, path, counted_bytes)
         except OSError:
-            # If the priority has changed during the read, the chunk has a new file, which may be sound.
+            # If the priority changed during the read, the chunk has a new file, which may be intact.
             if self.priority_of(chunk_id) is priority:
                 self.discard(chunk_id)
             return None
 
     def put(self, chunk: Chunk, priority: Priority) -> None:
-        """Cache an encrypted chunk if it fits, or raise its priority. The caller does not wait for the disk."""
+        """Cache an encrypted chunk if it fits, or raise its priority. Return without waiting for the disk."""
         chunk_id = chunk.chunk_id
         counted_bytes = max(len(chunk.data), MIN_COUNTED_BYTES)
         present_priority = self.priority_of(chunk_id)
@@ -133,7 +136,7 @@ class ChunkCache:
         if is_disk_behind or counted_bytes > self._max_bytes:
             return
 
-        # The priority is part of the file's name, so a chunk with a lower priority loses its old file.
+        # The file name includes the priority, so delete any file that the chunk had at a lower priority.
         self.discard(chunk_id)
         self._add_to_index(chunk_id, priority, counted_bytes)
         self._unwritten[chunk_id] = chunk.data
@@ -154,7 +157,7 @@ class ChunkCache:
             self._delete_file(chunk_id, priority)
 
     def trim(self) -> None:
-        """Evict chunks until the cache fits its size, and leaves the reserve of the disk free."""
+        """Evict chunks until the cache is within its size limit and the disk's reserved space is free."""
         written_bytes = self._total_bytes() - self._unwritten_bytes
         allowed_by_disk_bytes = written_bytes + _free_bytes(self._folder) - self._reserve_bytes
         limit_bytes = max(0, min(self._max_bytes, allowed_by_disk_bytes))
@@ -162,7 +165,7 @@ class ChunkCache:
             self.discard(self._next_to_evict(limit_bytes))
 
     async def load(self) -> None:
-        """Add the chunks that an earlier process left on the disk. They count as older than all that are cached now."""
+        """Index the chunks left on disk by an earlier process, as older than everything already cached."""
         files = await asyncio.wrap_future(self._writer.submit(self._files_newest_first))
         for file in files:
             present_priority = self.priority_of(file.chunk_id)
@@ -178,7 +181,8 @@ class ChunkCache:
     def _next_to_evict(self, limit_bytes: int) -> str:
         """Return the least recently used chunk of the lowest priority that exceeds its protected share.
 
-        If the current account dominates that priority, choose among its own chunks, so that it cannot flush the cache.
+        If the current account dominates that priority, choose one of its own chunks, so that one account can't flush
+        the cache.
         """
         protected_bytes = limit_bytes * PROTECTED_SHARE
         priority = next(priority for priority in Priority if self._used_bytes[priority] > protected_bytes)
@@ -189,21 +193,21 @@ class ChunkCache:
         return next(iter(chunks))
 
     def _add_to_index(self, chunk_id: str, priority: Priority, counted_bytes: int) -> None:
-        # The account is "" for a new preview, which nobody has looked at yet.
+        # The account is "" for a new preview that no one has viewed yet.
         account = ACCOUNT.get()
         self._index[priority][chunk_id] = _Indexed(counted_bytes, account)
         self._used_bytes[priority] += counted_bytes
         self._used_bytes_by_account[priority][account] += counted_bytes
 
     def _remove_from_index(self, chunk_id: str, priority: Priority) -> int:
-        """Remove a chunk from the index, and return the bytes that it counted for."""
+        """Remove a chunk from the index, and return its counted size."""
         counted_bytes, account = self._index[priority].pop(chunk_id)
         self._used_bytes[priority] -= counted_bytes
         self._used_bytes_by_account[priority][account] -= counted_bytes
         return counted_bytes
 
     def _write_behind(self, chunk: Chunk, priority: Priority, counted_bytes: int) -> None:
-        """Let the writer's thread write a chunk. Until it has finished, `get` answers from memory."""
+        """Write a chunk on the background thread. Until that finishes, `get` serves the chunk from memory."""
 
         def finish(writing: asyncio.Future[None]) -> None:
             self._forget_unwritten(chunk.chunk_id, counted_bytes)
@@ -230,7 +234,7 @@ class ChunkCache:
         self._writer.submit(self._path(chunk_id, priority).unlink)
 
     def _files_newest_first(self) -> list[_FoundFile]:
-        """List the chunks in the cache's folder. Files with other names, and unreadable ones, are skipped."""
+        """List the chunk files in the cache folder, skipping unreadable files and unrecognised names."""
         found = []
         with suppress(OSError), os.scandir(self._folder) as files:
             for file in files:
@@ -246,13 +250,13 @@ class ChunkCache:
 
 
 def _read(path: Path, counted_bytes: int) -> bytes:
-    # No chunk is twice as long as CHUNK_BYTES. The limit keeps a huge foreign file in the folder out of memory.
+    # Chunks are always smaller than twice `CHUNK_BYTES`. The limit avoids loading a huge stray file into memory.
     with path.open("rb") as file:
         return file.read(min(counted_bytes, 2 * CHUNK_BYTES))
 
 
 def _free_bytes(folder: Path) -> int:
-    """Return the free space of the disk on which the folder is, or on which it will be created."""
+    """Return the free space on the disk that contains the folder, or will once the folder is created."""
     for place in (folder, *folder.parents):
         with suppress(OSError):
             return shutil.disk_usage(place).free

@@ -1,9 +1,9 @@
-"""A chunk store in a folder on a disk.
+"""A chunk store in a folder on disk.
 
-Once the store has confirmed a chunk, the chunk survives a power failure. Every chunk is verified when it is read,
-except for clients, which verify it by its encryption.
+Once the store has acknowledged a chunk, the chunk will survive a power failure. Chunks are verified on every read,
+except reads by clients, which verify them by decrypting.
 
-<chunk ID>    header: magic, version, flags, length, XXH3-128 checksum of the bytes; then the bytes
+    <chunk ID>    a header (magic, version, flags, length, XXH3-128 checksum of the data), then the data
 """
 
 from __future__ import annotations
@@ -55,15 +55,15 @@ MAGIC = b"CGCHNK"
 VERSION = 1
 FLAGS = 0
 
-# Even a machine with fewer cores gets this many threads, because most of them wait for a flush.
+# Used even on machines with fewer cores, because most of these threads are waiting for a flush.
 THREADS = 8
 
-# Of the chunks that arrived together, this many are flushed concurrently.
+# The number of concurrent flushes for a batch of chunks.
 FLUSHES = 8
 
 
 class DiskStore:
-    """The chunk store of one node. Create it with `open`, which locks and reads the folder."""
+    """A node's chunk store on disk. Create it with `open`, which locks and scans the folder."""
 
     reads_at_once = 1
 
@@ -91,7 +91,7 @@ class DiskStore:
         # One writer per subfolder at a time, so that checks made before a rename still hold after it.
         self._writing = {prefix: threading.Lock() for prefix in PREFIXES}
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="disk")
-        # A separate pool, because threads of the pool above wait for these. In one shared pool they could deadlock.
+        # A separate pool, because threads in the pool above wait for these tasks. Sharing one pool could deadlock.
         self._flushing = ThreadPoolExecutor(FLUSHES, thread_name_prefix="flush")
 
     @classmethod
@@ -105,9 +105,11 @@ class DiskStore:
         disk: Os | None = None,
         clock: Callable[[], float] = monotonic,
     ) -> DiskStore:
-        """Open and lock the node's folder. This blocks until all chunks in it are counted.
+        """Open and lock the node's folder, blocking until all of its chunks have been counted.
 
-        `capacity_bytes`: the most that chunks may take. `reserve_bytes`: what must stay free on the disk.
+        `capacity_bytes` is the maximum space that chunks can use. `reserve_bytes` is the space that must stay free on
+        the disk.
+
         Raises: FolderForeign, FolderInUse, LocalFile, DiskFailed.
         """
         disk = disk or Os()
@@ -140,18 +142,19 @@ class DiskStore:
         return (self.name,)
 
     async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
-        """Store chunks with different IDs, each independently, and return one outcome for each: None or the error.
+        """Store chunks with distinct IDs independently of each other, and return None or an error for each.
 
-        Raises: InvalidField; then none is stored.
+        Raises: InvalidField, in which case nothing is stored.
         """
         for chunk in chunks:
             check_chunk(chunk)
         return await self._threaded(lambda: self._put_each(chunks))
 
     def put_new(self, chunk: Chunk) -> None:
-        """Store a client's chunk, and block until it is on disk.
+        """Store a chunk uploaded by a client, and block until it's on disk.
 
-        Raises: as `put`; ChunkRefused also if an intact chunk with other bytes has this ID, or it was just deleted.
+        Raises: the same errors as `put`. ChunkRefused is also raised if a different intact chunk has this ID, or if the
+        ID was recently deleted.
         """
         check_chunk(chunk)
         (outcome,) = self._put_each([chunk], may_replace=False)
@@ -159,7 +162,9 @@ class DiskStore:
             raise outcome
 
     def open_unverified(self, chunk_id: str, length: int) -> int:
-        """Return the descriptor of a chunk's file: HEADER, then `length` bytes. The caller closes it.
+        """Open a chunk's file and return the descriptor, which the caller must close.
+
+        The file contains `HEADER` followed by `length` bytes.
 
         Raises: ChunkMissing, ChunkCorrupt, DiskFailed.
         """
@@ -177,15 +182,19 @@ class DiskStore:
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))
 
     async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
-        """Return what `make` returns for the chunk.
+        """Call `make` with the chunk and return the result.
 
-        `make` runs in a thread of this store. The chunk's bytes are valid only until it returns. Raises: as `get`.
+        `make` runs on one of this store's threads, and the chunk's data is only valid until it returns. Raises: the
+        same errors as `get`.
         """
         check_id(chunk_id)
         return await self._threaded(lambda: self._get(chunk_id, make))
 
     async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
-        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `max_bytes`."""
+        """For each ID, return the chunk, or the error that `get` would raise.
+
+        Raises: InvalidField if an ID is invalid or the chunks total more than `max_bytes`.
+        """
         for chunk_id in chunk_ids:
             check_id(chunk_id)
         return await self._threaded(lambda: list(self._get_each(chunk_ids, max_bytes)))
@@ -200,11 +209,11 @@ class DiskStore:
         return await self._threaded(lambda: self._page(after, limit))
 
     async def adopt(self, cluster_id: str) -> None:
-        """Assign this store to a cluster. Raises: NodeForeign if it belongs to another one; DiskFailed."""
+        """Assign this store to a cluster. Raises: NodeForeign if it belongs to another cluster; DiskFailed."""
         await self._threaded(lambda: self._adopt(cluster_id))
 
     async def usage(self) -> DiskUsage:
-        """Return what the node reports in a heartbeat. This also starts a test write if one is due."""
+        """Return the usage to report in a heartbeat, and start a test write if one is due."""
         return await self._threaded(self._usage)
 
     async def free_space(self) -> FreeSpace:
@@ -212,7 +221,7 @@ class DiskStore:
         return await self._threaded(self._free_space)
 
     def close(self) -> None:
-        """Finish the work that has begun, then unlock the folder for other processes."""
+        """Wait for pending work to finish, then unlock the folder for other processes."""
         self._threads.shutdown()
         self._flushing.shutdown()
         self._folder.close()
@@ -221,10 +230,10 @@ class DiskStore:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
 
     def _put_each(self, chunks: Sequence[Chunk], *, may_replace: bool = True) -> list[CloudError | None]:
-        """Write chunks durably with shared flushes, and return None or the error for each.
+        """Write chunks durably, sharing flushes between them, and return None or an error for each.
 
-        `may_replace` is False for a client's chunk, which must neither replace another intact chunk nor bring back one
-        that was just deleted.
+        `may_replace` is False for a chunk uploaded by a client, which must not replace another intact chunk or
+        resurrect one that was recently deleted.
         """
         outcomes: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
@@ -266,7 +275,7 @@ class DiskStore:
         path = self._folder.of(chunk.chunk_id)
         with self._failures(writing=True):
             if self._keeps_already(path, chunk.checksum, may_replace=may_replace):
-                # An earlier attempt may have ended between its rename and this flush.
+                # An earlier attempt may have been interrupted after its rename but before this flush.
                 self._disk.fsync_folder(path.parent)
                 return None
             self._reserve(len(chunk.data))
@@ -274,9 +283,9 @@ class DiskStore:
         return NewFile(aside, path, [_header(chunk), chunk.data])
 
     def _keeps_already(self, path: Path, checksum: str, *, may_replace: bool) -> bool:
-        """Return whether this exact chunk is stored intact. Any other file in its place goes into quarantine.
+        """Return whether this exact chunk is already stored intact. Quarantine any other file at its path.
 
-        Raises: ChunkRefused if that is another intact chunk, unless `may_replace`.
+        Raises: ChunkRefused if that file is a different intact chunk and `may_replace` is False.
         """
         if not path.exists():
             return False
@@ -297,14 +306,14 @@ class DiskStore:
         return False
 
     def _get(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
-        """Return what `make` returns for the verified chunk, and move a damaged file into quarantine."""
+        """Call `make` with the verified chunk and return the result. Quarantine the file if it's damaged."""
         path = self._folder.of(chunk_id)
         with self._failures():
             try:
                 return make(self._read(path))
             except ChunkCorrupt:
                 with self._changing(path.parent.name):
-                    # Read again under the lock: a writer may have replaced the damaged file meanwhile.
+                    # Read again under the lock: a writer may have replaced the damaged file in the meantime.
                     try:
                         return make(self._read(path))
                     except ChunkCorrupt:
@@ -312,7 +321,7 @@ class DiskStore:
                         raise
 
     def _get_each(self, chunk_ids: Sequence[str], free_bytes: int) -> Iterator[Chunk | CloudError]:
-        """Yield each chunk, or its error. `free_bytes` is the size limit of the reply, not the disk's free space."""
+        """Yield each chunk or its error. `free_bytes` is the size limit for the response."""
         for chunk_id in chunk_ids:
             try:
                 chunk = self._get(chunk_id, lambda read: Chunk(read.chunk_id, bytes(read.data), read.checksum))
@@ -325,7 +334,7 @@ class DiskStore:
             yield chunk
 
     def _read(self, path: Path) -> Chunk:
-        """Return the chunk. `Os.read` may reuse the memory that holds its bytes.
+        """Read and verify a chunk. `Os.read` may later reuse the buffer that contains its data.
 
         Raises: ChunkMissing, ChunkCorrupt, OSError.
         """
@@ -333,7 +342,7 @@ class DiskStore:
             head, data = self._disk.read(path, HEADER.size)
         except FileNotFoundError:
             if not path.parent.is_dir():
-                # The whole subfolder is missing, as when the disk is not mounted. That does not mean that the chunk is
+                # The whole subfolder is missing, perhaps because the disk isn't mounted. That doesn't mean the chunk is
                 # lost.
                 raise
             raise ChunkMissing(chunk_id=path.name) from None
@@ -347,9 +356,9 @@ class DiskStore:
         log.error("chunk %s is damaged; moved to %s", path.name, target)
 
     def _delete(self, chunk_id: str) -> bool:
-        """Delete a chunk and return whether it is gone.
+        """Delete a chunk and return whether it's gone.
 
-        This needs no flush: a file that reappears after a power failure is garbage-collected again.
+        No flush is needed: if the file reappears after a power failure, it will be garbage-collected again.
         """
         path = self._folder.of(chunk_id)
         with self._changing(path.parent.name):
@@ -367,10 +376,10 @@ class DiskStore:
         return True
 
     def _page(self, after: str, limit: int) -> list[str]:
-        """Return up to `limit` chunk IDs after `after`, in order. Each subfolder holds the IDs with one prefix."""
+        """Return up to `limit` chunk IDs after `after`, in order. There is one subfolder per ID prefix."""
         ids: list[str] = []
         with self._failures():
-            # This call is a probe, which only asks whether the disk can be read.
+            # This request is just a probe to check that the disk is readable.
             if after == LAST_ID:
                 next(self._chunks_in(after[:2]), None)
                 return []
@@ -387,7 +396,7 @@ class DiskStore:
 
     @contextlib.contextmanager
     def _changing(self, prefix: str) -> Iterator[None]:
-        """Hold a subfolder's write lock, and afterwards mark its cached listing as outdated."""
+        """Hold a subfolder's write lock, and invalidate its cached listing afterwards."""
         with self._writing[prefix]:
             try:
                 yield
@@ -406,7 +415,7 @@ class DiskStore:
 
     def _usage(self) -> DiskUsage:
         if trial := self._read_only.trial():
-            # The trial is not awaited, so that heartbeats continue while the disk hangs.
+            # Don't wait for the test write, so that heartbeats continue even if the disk hangs.
             self._threads.submit(trial)
         problem = self._read_only.problem(self.used_bytes, self.capacity_bytes)
         return DiskUsage(self.used_bytes, self.chunk_count, problem)
@@ -426,7 +435,7 @@ class DiskStore:
                     log.warning("couldn't read %s: %s", entry.path, error)
 
     def _reserve(self, length: int) -> None:
-        """Count a chunk before it is written, so that concurrent writers cannot overfill the node.
+        """Count a chunk before it's written, so that concurrent writers can't exceed the node's capacity.
 
         Raises: DiskFull, OSError.
         """
@@ -443,12 +452,12 @@ class DiskStore:
     def _count(self, chunks: int, length: int) -> None:
         with self._counting:
             self.chunk_count += chunks
-            # A file whose size changed after it was counted could otherwise make the sum negative.
+            # The total could go negative if a file's size changed after it was counted.
             self.used_bytes = max(self.used_bytes + length, 0)
 
     @contextlib.contextmanager
     def _failures(self, *, writing: bool = False) -> Iterator[None]:
-        """Convert the disk's OSError to DiskFull or DiskFailed. A failed write makes the node read-only for a while."""
+        """Convert OSError to DiskFull or DiskFailed. A failed write makes the node temporarily read-only."""
         try:
             yield
         except OSError as error:
@@ -464,7 +473,7 @@ class DiskStore:
 
 
 def verified(chunk_id: str, head: bytes, data: bytes | memoryview) -> Chunk:
-    """Return the chunk of a file with this header and these bytes. Raises: ChunkCorrupt if they do not match."""
+    """Build a chunk from a file's header and data. Raises: ChunkCorrupt if they don't match."""
     checksum = checksum_of(data)
     if head != HEADER.pack(MAGIC, VERSION, FLAGS, len(data), bytes.fromhex(checksum)):
         raise ChunkCorrupt(chunk_id=chunk_id)

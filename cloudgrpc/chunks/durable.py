@@ -1,6 +1,6 @@
-"""Write and read files on a node's disk, so that written files survive a power failure.
+"""Read and write files on a node's disk, making sure that writes survive a power failure.
 
-Write to a temporary file -> flush its bytes -> rename it -> flush the folder. Only then may the file be reported as
+The steps are: write a temporary file, flush it, rename it, and flush the folder. Only then can the file be reported as
 stored.
 """
 
@@ -25,22 +25,22 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# The disk or the user's disk quota is full. The disk is not broken.
+# Errors that mean the disk or the user's disk quota is full, rather than that the disk is broken.
 FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 
-# Files of these sizes bypass the kernel's page cache: chunks are mostly written, and seldom read twice in a row.
-# Measured on a virtual machine, in CPU-seconds per GiB: writing takes 0.4, and 0.5 to 3.7 through the cache. Reading
-# takes 0.25, and 1.5 through the cache.
+# Files in this size range bypass the kernel's page cache, because chunks are mostly written and rarely read twice in a
+# row. Measured on a virtual machine, in CPU-seconds per GiB: writing takes 0.4 with direct I/O and 0.5 to 3.7 through
+# the cache; reading takes 0.25 with direct I/O and 1.5 through the cache.
 DIRECT_FROM = 256 << 10
 MAX_DIRECT_BYTES = 5 << 20
 BLOCK = 4096
 
-# This limit is low, because a shared flush also waits for the writes of other programs while the gateway waits for it.
+# Kept low because a shared flush also waits for other programs' writes, and the gateway is waiting for the flush.
 MAX_UNWRITTEN_KIB = 4 << 10
 
 
 class FileImage(LargeBuffer):
-    """Memory that receives the content of a file behind space for its head, so that `Os.write` need not copy it."""
+    """A buffer for a file's content, with space at the start for its header so that `Os.write` can avoid a copy."""
 
     head_bytes = 0
     content_bytes = 0
@@ -56,29 +56,29 @@ class Spread(Protocol):
 
 
 class Os:
-    """All calls that act on a node's disk, one method each, so that tests can replace them."""
+    """The system calls made on a node's disk, each wrapped in a method so that tests can replace them."""
 
     def create(self, path: Path) -> int:
-        """Create a new file that only its owner can access, and return its descriptor. The file must not exist."""
+        """Create a file that only its owner can access, and return its descriptor. It must not already exist."""
         return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
 
     def write(self, descriptor: int, pieces: Sequence[bytes | memoryview]) -> None:
-        """Write the pieces one after the other into the new file."""
+        """Write the pieces to a new file, in order."""
         length = sum(map(len, pieces))
         if DIRECT_FROM <= length <= MAX_DIRECT_BYTES and _use_direct_io(descriptor):
             with _or_buffered(descriptor):
                 _write_directly(descriptor, pieces, length)
                 return
-            # The failed attempt may have written a part of the file.
+            # The failed attempt may have written part of the file.
             os.ftruncate(descriptor, 0)
         _write_all(descriptor, [memoryview(piece) for piece in pieces if piece])
 
     def fdatasync(self, descriptor: int) -> None:
-        """Wait until the file's bytes and its length are on the disk."""
+        """Wait until the file's data and length are on disk."""
         flush(descriptor, with_times=False)
 
     def flush_together(self, descriptors: Sequence[int]) -> bool:
-        """Do as `fdatasync` for all these files with one flush. Return False if each needs its own."""
+        """Sync all these files, like `fdatasync`, in one flush. Return False if each needs its own flush."""
         return flush_at_once(descriptors, MAX_UNWRITTEN_KIB)
 
     def close(self, descriptor: int) -> None:
@@ -88,7 +88,7 @@ class Os:
         os.rename(source, target)  # noqa: PTH104 - Path would parse the target again
 
     def fsync_folder(self, folder: Path) -> None:
-        """Wait until the names in this folder are on the disk."""
+        """Wait until the folder's directory entries are on disk."""
         flush_folder(folder)
 
     def unlink(self, path: Path) -> None:
@@ -98,9 +98,9 @@ class Os:
         folder.mkdir(mode=0o700)
 
     def read(self, path: Path, head_bytes: int) -> tuple[bytes, bytes | memoryview]:
-        """Return the file's first `head_bytes` and the rest.
+        """Return the first `head_bytes` bytes of the file, and the rest.
 
-        The rest may lie in memory that this thread reuses for the next file.
+        The rest may be in a buffer that this thread reuses for the next file.
         """
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         try:
@@ -113,22 +113,22 @@ class Os:
             os.close(descriptor)
 
     def open_lock(self, path: Path) -> int:
-        """Open the file to lock, create it if it is missing, and return its descriptor."""
+        """Open the lock file, creating it if necessary, and return its descriptor."""
         return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
     def is_read_only(self, folder: Path) -> bool:
-        """Return whether the folder's file system is mounted read-only. Linux remounts it so when a disk fails."""
+        """Return whether the folder's file system is read-only. Linux remounts a failing disk read-only."""
         return bool(os.statvfs(folder).f_flag & os.ST_RDONLY)
 
     def free_bytes(self, folder: Path) -> int:
-        """Return the free space that is available to users other than root."""
+        """Return the free space available to non-root users."""
         volume = os.statvfs(folder)
         return volume.f_bavail * volume.f_frsize
 
 
 @dataclass(frozen=True)
 class NewFile:
-    """A file to write, first at the path `aside`, then renamed to `target`."""
+    """A file to be written at the temporary path `aside` and then renamed to `target`."""
 
     aside: Path
     target: Path
@@ -136,9 +136,9 @@ class NewFile:
 
 
 def write_durably(disk: Os, file: NewFile) -> None:
-    """Write a file so that a power failure at any time leaves the whole new content in `target` or none of it.
+    """Write a file atomically: after a power failure, `target` has all of the new content or none of it.
 
-    Raises: OSError; then neither `aside` nor a new `target` is left.
+    Raises: OSError, in which case neither `aside` nor a new `target` is left behind.
     """
     (failure,) = write_together(disk, [file])
     if failure is not None:
@@ -151,16 +151,16 @@ def in_turn(work: Callable[[T], None], items: Sequence[T]) -> None:
 
 
 def write_together(disk: Os, files: Sequence[NewFile], spread: Spread = in_turn) -> list[OSError | None]:
-    """Write several files as `write_durably` does, and return one outcome for each: None or the error.
+    """Write several files like `write_durably`, and return None or an error for each.
 
-    `spread(work, items)` runs `work` for each item and returns when all are done. Each step must be over for all files
-    before the next step begins.
+    `spread(work, items)` runs `work` for each item and returns when they're all done. Each step must finish for all
+    files before the next step starts.
 
-    The files share one flush where the file system allows it. Elsewhere their flushes run concurrently: on a busy disk,
-    48 files of 4 KiB took 12 ms each one after the other, and 5 ms each with eight flushes at once.
+    The files share a single flush if the file system allows it. Otherwise, they're flushed concurrently: on a busy
+    disk, 48 files of 4 KiB took 12 ms each when flushed sequentially, and 5 ms each with eight concurrent flushes.
     """
     writings = [_Writing(disk, file) for file in files]
-    # Only the flushes wait for the disk. In the other steps, threads would just wait for each other.
+    # Only the flushes wait for the disk. In the other steps, multiple threads would just block each other.
     in_turn(partial(_Writing.attempt, step=_Writing.write), writings)
     if not _flush_together(disk, writings):
         spread(partial(_Writing.attempt, step=_Writing.flush), writings)
@@ -174,7 +174,7 @@ def write_together(disk: Os, files: Sequence[NewFile], spread: Spread = in_turn)
 
 
 def _flush_together(disk: Os, writings: Sequence[_Writing]) -> bool:
-    """Return whether one flush has served all files. If it fails, they all fail."""
+    """Try to sync all files in one flush, and return whether that handled them. If it fails, they all fail."""
     try:
         return disk.flush_together([one.descriptor for one in writings if one.descriptor is not None])
     except OSError as error:
@@ -184,7 +184,7 @@ def _flush_together(disk: Os, writings: Sequence[_Writing]) -> bool:
 
 
 def _flush_folder(disk: Os, folder: tuple[Path, Sequence[_Writing]]) -> None:
-    """Flush a folder. If that fails, record the failure for every file that was written into it."""
+    """Flush a folder. If that fails, mark every file that was written to it as failed."""
     path, writings = folder
     try:
         disk.fsync_folder(path)
@@ -194,7 +194,7 @@ def _flush_folder(disk: Os, folder: tuple[Path, Sequence[_Writing]]) -> None:
 
 
 class _Writing:
-    """One file while it is being written."""
+    """The state of a file write in progress."""
 
     def __init__(self, disk: Os, file: NewFile) -> None:
         self.file = file
@@ -226,7 +226,7 @@ class _Writing:
     def fail(self, error: OSError) -> None:
         """Record the failure and delete the file.
 
-        After a failed flush the kernel may report success for the next one. A file that was not flushed must not stay,
+        After a failed flush, the kernel may report success for the next one. An unflushed file must not be left behind,
         or it would later count as stored.
         """
         self.failure = error
@@ -242,7 +242,7 @@ class _Writing:
 
 
 def _read_exactly(descriptor: int, length: int) -> bytes:
-    """Return `length` bytes, or fewer at the end of the file."""
+    """Read `length` bytes, or fewer if the end of the file is reached."""
     data = os.read(descriptor, length) if length else b""
     if len(data) == length or not data:
         return data
@@ -258,7 +258,7 @@ def _read_exactly(descriptor: int, length: int) -> bytes:
 
 
 def _use_direct_io(descriptor: int) -> bool:
-    """Make reads and writes bypass the page cache, and return whether the file system allows that."""
+    """Enable direct I/O, which bypasses the page cache, and return whether the file system allows it."""
     if not hasattr(os, "O_DIRECT"):
         return False
     try:
@@ -270,9 +270,9 @@ def _use_direct_io(descriptor: int) -> bool:
 
 @contextlib.contextmanager
 def _or_buffered(descriptor: int) -> Iterator[None]:
-    """Suppress the block's error if direct I/O is refused, and rewind the file for buffered I/O.
+    """If direct I/O fails with EINVAL, suppress the error and rewind the file for buffered I/O.
 
-    CIFS before Linux 6.10 accepts the flag O_DIRECT, and then fails each read and write with EINVAL.
+    Before Linux 6.10, CIFS accepts the O_DIRECT flag but then fails every read and write with EINVAL.
     """
     try:
         yield
@@ -309,12 +309,12 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
 
 
 def _read_directly(descriptor: int, head_bytes: int, file_bytes: int) -> tuple[bytes, memoryview]:
-    """Read a file in whole blocks, as direct I/O requires, and return its head and the rest.
+    """Read a file in whole blocks, as direct I/O requires, and return its header and the rest.
 
-    The rest is a view into this thread's buffer, and is valid only until the thread's next direct read or write.
+    The rest is a view into this thread's buffer, and is only valid until the thread's next direct read or write.
     """
-    # Use no more of the buffer than the file needs. The kernel would fill the rest with zeros, which took a fortieth of
-    # the nodes' CPU time for a download.
+    # Only use as much of the buffer as the file needs. The kernel would fill the rest with zeros, which took 2.5% of
+    # the nodes' CPU time during a download.
     memory = memoryview(_aligned.memory)[: -(-file_bytes // BLOCK) * BLOCK]
     length = 0
     # A direct read returns an incomplete block only at the end of the file.
@@ -326,7 +326,7 @@ def _read_directly(descriptor: int, head_bytes: int, file_bytes: int) -> tuple[b
 
 
 class _Aligned(threading.local):
-    """A buffer for each thread."""
+    """A thread-local aligned buffer for direct I/O."""
 
     def __init__(self) -> None:
         self.memory = LargeBuffer(MAX_DIRECT_BYTES)

@@ -1,12 +1,12 @@
 """Open a node's folder: check that it belongs to this node, lock it, and create the subfolders.
 
 node_storage_<id>/
-  identity.json    node ID, random instance ID, cluster ID; the folder of another node or cluster is refused
-  recovery.sealed  the drive's secrets and settings, sealed for its recovery code
-  lock             held by the process that uses the folder
-  README-….txt     tells an heir how to get the files out
-  00/ … ff/        chunks, by the first two digits of their IDs
-  tmp/             files that are being written; emptied at start
+  identity.json    node ID, random instance ID, cluster ID; another node's or cluster's folder is rejected
+  recovery.sealed  the cluster's secrets and settings, encrypted for its recovery code
+  lock             held by the process that is using the folder
+  README-*.txt     explains how to recover the files, for anyone who inherits the disk
+  00/ ... ff/      chunks, grouped by the first two digits of the ID
+  tmp/             files that are being written; emptied at startup
   quarantine/      damaged files, kept for inspection
 """
 
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.durable import Os
 
 PREFIXES = tuple(f"{number:02x}" for number in range(256))
-# If a folder without identity.json contains any other file, it belongs to another program. A crash during a node's
-# first start can leave the first two, and a new disk comes with lost+found. A node that is running while its disk is
-# replaced writes its recovery kit into the new folder, under a temporary name at first.
+# The files allowed in a folder that has no identity.json; anything else means that it belongs to another program. A
+# crash during a node's first start can leave the first two behind, and a new disk comes with lost+found. If a node's
+# disk is replaced while it's running, it writes its recovery kit to the new folder, initially under a temporary name.
 BEFORE_IDENTITY = re.compile(r"lock|identity\.json\.new|lost\+found|recovery\.sealed|\.recovery-[0-9a-f]{8}")
 
 
@@ -46,9 +46,9 @@ class Identity(Struct, frozen=True):
 
 
 class NodeFolder:
-    """A node's folder, locked by this process from `open` to `close`.
+    """A node's folder, locked by this process from `open` until `close`.
 
-    `trouble` is the error that prevented writing when the folder was opened; the folder can still be read.
+    `trouble` is the error, if any, that prevented writing when the folder was opened. The folder can still be read.
     """
 
     def __init__(self, path: Path, disk: Os, lock: int, identity: Identity) -> None:
@@ -62,9 +62,10 @@ class NodeFolder:
 
     @classmethod
     def open(cls, path: Path, node_id: str, disk: Os) -> NodeFolder:
-        """Lock the folder and create what is missing in it.
+        """Lock the folder and create any missing files and subfolders.
 
-        If the folder of an existing node cannot be written, it is opened for reading, and `trouble` has the error.
+        If an existing node's folder isn't writable, it's opened read-only and the error is stored in `trouble`.
+
         Raises: FolderForeign (nothing was changed), FolderInUse, LocalFile.
         """
         try:
@@ -103,7 +104,7 @@ class NodeFolder:
         return self.path.joinpath(chunk_id[:2], chunk_id)
 
     def name_of(self, chunk_id: str) -> str:
-        """Return `of` as text. That saves building a Path for each chunk that a client reads."""
+        """Return a chunk's path as a string, to avoid building a Path for every chunk that a client reads."""
         return f"{self.path}/{chunk_id[:2]}/{chunk_id}"
 
     def close(self) -> None:
@@ -112,7 +113,7 @@ class NodeFolder:
             self._lock = None
 
     def _prepare(self) -> None:
-        """Write a missing identity, create missing subfolders, and delete the temporary files of an earlier run."""
+        """Create the identity file and subfolders if they're missing, and delete leftover temporary files."""
         if not _identity_path(self.path).exists():
             self._write(self.identity)
         missing = [self.path / name for name in (*PREFIXES, "tmp", "quarantine") if not (self.path / name).is_dir()]
@@ -136,11 +137,14 @@ def _identity_path(path: Path) -> Path:
 
 
 def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
-    """Return the folder's identity, or None for a new folder. Raises: FolderForeign unless it is this node's or new."""
+    """Return the folder's identity, or None if the folder is new.
+
+    Raises: FolderForeign unless the folder is new or belongs to this node.
+    """
     try:
         identity = msgspec.json.decode(_identity_path(path).read_bytes(), type=Identity)
     except FileNotFoundError:
-        # A lost identity must not be replaced by a new one: the gateway would count all chunks of the old one as lost.
+        # Never replace a lost identity with a new one: the gateway would consider all the old identity's chunks lost.
         if path.is_dir() and not all(BEFORE_IDENTITY.fullmatch(entry.name) for entry in path.iterdir()):
             raise FolderForeign(folder=path, owner="another program (it contains files but no identity.json)") from None
         return None
@@ -153,14 +157,14 @@ def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
 
 def _make_root(path: Path, disk: Os) -> None:
     if not path.is_dir():
-        # The parent folder is private, too, because a gateway may later keep its data there.
+        # Make the parent folder private too, because a gateway may store its data there later.
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.mkdir(mode=0o700, exist_ok=True)
         disk.fsync_folder(path.parent)
 
 
 def _lock(path: Path, disk: Os) -> int:
-    # Lock a file, since NFS cannot lock folders. The lock ends with the process, even after a crash.
+    # Lock a file, since NFS can't lock folders. The lock is released when the process exits, even if it crashes.
     lock = path / "lock"
     try:
         descriptor = disk.open_lock(lock)

@@ -1,7 +1,7 @@
-"""Read the chunks in a node's folder without changing it.
+"""Read the chunks in a node's folder without modifying it.
 
-Unlike DiskStore, this takes no lock and moves nothing into quarantine, so it suits a failing or read-only disk, and the
-folder of a running node.
+Unlike DiskStore, this doesn't lock the folder or quarantine anything, so it can be used on a failing or read-only disk,
+or on the folder of a running node.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class FolderReader:
-    """The reading half of a ChunkStore. All methods block."""
+    """The read-only part of a ChunkStore. All methods block."""
 
     def __init__(self, path: Path) -> None:
         self.name = str(path)
@@ -32,7 +32,7 @@ class FolderReader:
         self._damaged_ids: set[str] = set()
 
     def identity(self) -> Identity | None:
-        """Return None if identity.json is missing or damaged."""
+        """Return the node's identity, or None if identity.json is missing or damaged."""
         try:
             return msgspec.json.decode((self._path / "identity.json").read_bytes(), type=Identity)
         except (OSError, ValueError):
@@ -43,7 +43,7 @@ class FolderReader:
         return identity.cluster_id if identity else None
 
     def read(self, chunk_id: str) -> Chunk:
-        """Return a chunk that matches its checksum. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""
+        """Read a chunk and verify its checksum. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""
         try:
             content = self._path.joinpath(check_id(chunk_id)[:2], chunk_id).read_bytes()
         except FileNotFoundError:
@@ -53,7 +53,7 @@ class FolderReader:
         return verified(chunk_id, content[: HEADER.size], memoryview(content)[HEADER.size :])
 
     async def get(self, chunk_id: str) -> Chunk:
-        """Do as `read`, but take an unreadable file for one damaged chunk, so that the caller keeps using the disk."""
+        """Read a chunk, treating an unreadable file as a damaged chunk so that the caller keeps using the disk."""
         try:
             return self.read(chunk_id)
         except (ChunkCorrupt, DiskFailed) as error:
@@ -61,7 +61,7 @@ class FolderReader:
             raise ChunkCorrupt(chunk_id=chunk_id) from error
 
     async def page(self, after: str, limit: int) -> list[str]:
-        """List the chunks, except those that `get` has found damaged, as if they were in quarantine."""
+        """List chunk IDs, omitting any that `get` found to be damaged, as if they had been quarantined."""
         chunk_ids: list[str] = []
         for prefix in PREFIXES:
             if prefix >= after[:2] and len(chunk_ids) < limit:

@@ -1,6 +1,7 @@
-"""Measure one direction of the line to a node, and let large chunks use it in turn.
+"""Measure the speed of one direction of a node connection, and queue large chunks for it.
 
-Chunks that share a slow line all arrive late. One after the other, the first arrives early and the last no later.
+Chunks that share a slow connection all arrive late. If they are sent one after another, the first arrives early and the
+last arrives no later.
 """
 
 from __future__ import annotations
@@ -18,21 +19,21 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-# Only transfers of at least this size are measured. The time of a smaller one shows the round trip, not the speed.
+# Minimum size of a measured transfer. Smaller transfers are dominated by round-trip time, not speed.
 MEASURED_BYTES = 256 << 10
 
-# Smaller transfers than this, such as batches of small files, do not wait for a turn.
+# Smaller transfers, such as batches of small files, bypass the queue.
 QUEUED_BYTES = (2 << 20) + (64 << 10)
 
-# Chunks use the lane at the same time as long as they need no more than this together.
+# Chunks can share the lane as long as their combined transfer time is within this limit.
 SHARED_S = 4.0
 
 SLOW_BYTES_S = 2 << 20
 
-# A lane that is not measured yet is assumed to have this speed.
+# The speed assumed for a lane that hasn't been measured yet.
 ASSUMED_BYTES_S = 4 << 20
 
-# After this time without a transfer, the speed is measured again.
+# How long a measured speed stays valid without another transfer.
 TRUSTED_S = 600.0
 
 SHORTEST_WINDOW_S = 0.7
@@ -41,20 +42,20 @@ LAGGED_S = 30.0
 
 
 class Lane:
-    """`bytes_s` is the last measured speed, or 0."""
+    """One direction of a node connection. `bytes_s` is the last measured speed, or 0."""
 
     def __init__(self) -> None:
         self.bytes_s = 0.0
         self._measured_at = -math.inf
         self._lagged_at = -math.inf
-        # This counts the bytes of all transfers, whether they run or wait.
+        # Total size of all running and waiting transfers.
         self._queued_bytes = 0
-        # These are the lengths of the running transfers.
+        # Sizes of the running transfers.
         self._running: list[int] = []
         self._waiting: collections.deque[tuple[int, asyncio.Future[None]]] = collections.deque()
-        # Each entry says when bytes moved, and how many.
+        # Recent (time, bytes transferred) samples.
         self._window: collections.deque[tuple[float, int]] = collections.deque()
-        # The speed was last computed from the window at this time.
+        # When the speed was last computed from the sample window.
         self._watched_at = -math.inf
 
     @property
@@ -63,7 +64,7 @@ class Lane:
 
     @property
     def is_crowded(self) -> bool:
-        """Whether a new chunk would wait for a slow one."""
+        """Whether a new chunk would have to wait behind a slow transfer."""
         return self.is_slow and bool(self._queued_bytes)
 
     @property
@@ -75,12 +76,18 @@ class Lane:
         self._lagged_at = clock.monotonic()
 
     def expected_s(self, length: int = 0) -> float:
-        """Return when a new transfer would end. Until the speed is known, only earlier transfers count."""
+        """Estimate the seconds until a new transfer would finish.
+
+        While the speed is unknown, only earlier transfers are counted.
+        """
         speed = self._trusted_bytes_s
         return (self._queued_bytes + length) / speed if speed else self._queued_bytes / ASSUMED_BYTES_S
 
     def start(self, length: int, work: Callable[[], Awaitable[Answer]]) -> asyncio.Task[Answer]:
-        """Do as `run` in a task. The transfer counts in `expected_s` at once, so that the next can avoid this lane."""
+        """Run a transfer in a new task, like `run`.
+
+        The transfer counts towards `expected_s` immediately, so the next transfer can avoid this lane.
+        """
         self._queued_bytes += length
 
         def ended(_: object) -> None:
@@ -91,7 +98,10 @@ class Lane:
         return task
 
     async def run(self, length: int, work: Callable[[], Awaitable[Answer]]) -> Answer:
-        """Run a transfer when it is its turn. Raises: as `work`; the NodeUnavailable of one for which it waited."""
+        """Queue a transfer and run it when its turn comes.
+
+        Raises: whatever `work` raises; NodeUnavailable if a transfer ahead of this one failed with it.
+        """
         self._queued_bytes += length
         try:
             return await self._in_turn(length, work)
@@ -99,7 +109,7 @@ class Lane:
             self._queued_bytes -= length
 
     def note_moved(self, length: int) -> None:
-        """Record bytes that have just moved. This gives the speed long before a slow transfer ends."""
+        """Record bytes just transferred, so the speed is known long before a slow transfer finishes."""
         moment = clock.monotonic()
         if not self._running:
             return
@@ -155,16 +165,17 @@ class Lane:
                 self._admit(length, turn)
 
     def _fail_waiting(self, error: NodeUnavailable) -> None:
-        """Spare each waiting transfer a timeout of its own."""
+        """Fail all waiting transfers now, so they don't each have to time out."""
         while self._waiting:
             _, turn = self._waiting.popleft()
             if not turn.done():
                 turn.set_exception(error)
 
     def _note_done(self, length: int, began: float) -> None:
-        """Update the speed from a finished transfer, unless `note_moved` has measured it while the transfer ran.
+        """Update the speed from a finished transfer, unless `note_moved` already measured it.
 
-        `length` counts the bytes of all transfers that were running when this one began, because they shared the lane.
+        `length` is the total size of all transfers that were running when this one started, because they shared the
+        lane.
         """
         moment = clock.monotonic()
         if self._watched_at < began < moment:

@@ -1,4 +1,4 @@
-"""End the calls to a node when its line falls silent, however long they take while bytes move."""
+"""Time out requests to a node when its connection stalls, but let them run as long as data is flowing."""
 
 from __future__ import annotations
 
@@ -16,25 +16,26 @@ if TYPE_CHECKING:
 
     from cloudgrpc.system.tcp_counters import Peers
 
-# Calls that are shorter than this are not watched.
+# The polling interval. Shorter requests aren't monitored.
 TICK_S = 0.25
 
-# This many bytes count as progress. Probes alone move fewer within a timeout.
+# Minimum number of bytes that counts as progress. Pings alone transfer less than this within a timeout.
 PROGRESS_BYTES = 8 << 10
 
-# A call waits behind others on its line. If this much has passed it, in its own direction or the other, it is stuck.
+# Requests queue behind each other on a connection. A request is considered stuck once this much data has passed it, in
+# its own direction or the opposite one respectively.
 PASSING_BYTES = 64 << 20
 CROSSING_BYTES = 16 << 20
 LONGEST_WORK_S = 900.0
 
 
 class Load(IntEnum):
-    """Where the bytes of a call travel."""
+    """The direction of a request's payload."""
 
-    # The bytes come from the node.
+    # From the node.
     INWARD = 0
     OUTWARD = 1
-    # The bytes travel between the node and another node.
+    # Between the node and another node.
     ELSEWHERE = 2
 
 
@@ -44,9 +45,9 @@ class _Call:
     silence_s: float
     limit: asyncio.Timeout
     began_at: float
-    # This counts the bytes on the line since the call began, for each direction.
+    # Bytes transferred on the connection since the request started, per direction.
     moved_bytes: list[int] = field(default_factory=lambda: [0, 0])
-    # This counts the bytes since the call's time limit was last extended.
+    # Bytes transferred since the request's timeout was last extended.
     fresh_bytes: int = 0
 
     def extend(self, moment: float) -> None:
@@ -63,10 +64,11 @@ class _Call:
 
 
 class Line:
-    """The line to the node at `host:port`.
+    """Monitors the connection to the node at `host:port`.
 
-    `ping` makes a small call and returns whether the node answered. That is the only sign of life of a call whose bytes
-    cannot be counted: they travel elsewhere, or the system does not tell.
+    `ping` sends a small request and returns whether the node responded. This is the only liveness check for requests
+    whose bytes can't be counted, either because they flow between nodes or because the operating system doesn't report
+    them.
     """
 
     def __init__(
@@ -76,14 +78,14 @@ class Line:
         self.outward = Lane()
         self._counters = TcpCounters(host, port, carriers)
         self._ping = ping
-        # This dictionary serves as an ordered set, with the oldest call first.
+        # Used as an ordered set, oldest request first.
         self._calls: dict[_Call, None] = {}
         self._watching: asyncio.Task[None] | None = None
         self._pinging: asyncio.Task[None] | None = None
 
     @contextlib.asynccontextmanager
     async def limit(self, load: Load, silence_s: float) -> AsyncIterator[None]:
-        """Limit a call. Raises: TimeoutError after `silence_s` without progress."""
+        """Apply an inactivity timeout to a request. Raises: TimeoutError after `silence_s` without progress."""
         async with asyncio.timeout(silence_s) as limit:
             call = _Call(load, silence_s, limit, asyncio.get_running_loop().time())
             self._calls[call] = None
@@ -101,9 +103,9 @@ class Line:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _watch(self) -> None:
-        """Extend the time limits of running calls while the connection's TCP counters show that bytes move.
+        """Extend the timeouts of running requests while the TCP counters show that data is flowing.
 
-        For calls whose bytes cannot be counted, ping the node once a third of their time limit has passed.
+        For requests whose bytes can't be counted, ping the node once a third of the timeout has elapsed.
         """
         now = asyncio.get_running_loop().time
         self._counters.restart()
@@ -121,8 +123,9 @@ class Line:
                 self._pinging = asyncio.create_task(self._extend_if_answering(unseen))
 
     def _note_moved(self, moved: tuple[int, int], moment: float) -> None:
-        """Credit the bytes that came from and went to the node to the lanes' speeds and to all running calls."""
-        # Without a load, a direction carries only requests, which the machine of a frozen node still acknowledges.
+        """Count the bytes received and sent towards the lane speeds and the progress of all running requests."""
+        # Ignore a direction with no payload. It only carries requests, and the node's machine acknowledges those even
+        # if the node is frozen.
         loads = {call.load for call in self._calls}
         for direction, lane in ((Load.INWARD, self.inward), (Load.OUTWARD, self.outward)):
             length = moved[direction] if direction in loads else 0

@@ -1,4 +1,4 @@
-"""Keep the sorted names of a subfolder between the pages of a list, so that the subfolder is read only once."""
+"""Cache a subfolder's sorted names between pages of a listing, so the subfolder is only read once."""
 
 from __future__ import annotations
 
@@ -10,15 +10,16 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# Several listings are kept, because an inventory and a check may run at the same time.
+# More than one listing is cached because an inventory and a check can run concurrently.
 KEPT = 3
 
 
 class Listings:
-    """The last listings that a page ended in.
+    """Caches the listings of the subfolders in which recent pages ended.
 
-    A listing that lacks a stored chunk would make the gateway take it for lost. So one is used again only if the store
-    has not written to the subfolder, and the subfolder's time of change, which shows other programs, is the same.
+    If a listing omitted a stored chunk, the gateway would consider that chunk lost. A listing is therefore only reused
+    if the store hasn't written to the subfolder and the subfolder's modification time, which reveals writes by other
+    programs, is unchanged.
     """
 
     def __init__(self) -> None:
@@ -27,7 +28,7 @@ class Listings:
         self._kept: dict[str, tuple[tuple[int, int], list[str]]] = {}
 
     def note_write(self, prefix: str) -> None:
-        """Call this after a subfolder has changed, and before the change is confirmed."""
+        """Record a change to a subfolder. Call this after making the change and before acknowledging it."""
         with self._lock:
             self._writes[prefix] += 1
 

@@ -1,7 +1,7 @@
-"""Send small chunks for the same node in one message, because a call costs more than a small chunk.
+"""Batch small chunks for the same node, because request overhead outweighs the cost of a small chunk.
 
-As in a group commit, no chunk waits for others. The first is sent at once. Those that arrive during its call are sent
-together afterwards.
+As in a group commit, no chunk waits for a batch to fill up. The first chunk is sent immediately, and any that arrive
+during that request are sent together in the next one.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
-# One message carries at most this many chunks and bytes. The bytes are half of what gRPC allows.
+# Maximum chunks and bytes per batch. The byte limit is half of gRPC's message size limit.
 AT_ONCE = 64
 MAX_BYTES = 2 << 20
 MAX_CALLS = 1
@@ -24,18 +24,18 @@ MAX_CALLS = 1
 class PutBatcher:
     """Sends messages in batches.
 
-    `send(messages)` sends several messages in one call and returns one outcome for each: None or the error.
+    `send(messages)` sends several messages in one request and returns one result per message: None or an error.
     """
 
     def __init__(self, send: Callable[[Sequence[bytes]], Awaitable[list[CloudError | None]]]) -> None:
         self._send = send
         self._waiting: list[tuple[bytes, asyncio.Future[None]]] = []
         self._calls = 0
-        # This set keeps the tasks alive, because the event loop holds only weak references to them.
+        # Strong references to the tasks. The event loop only keeps weak ones.
         self._senders: set[asyncio.Task[None]] = set()
 
     async def put(self, message: bytes) -> None:
-        """Send one message, perhaps together with others. Raises: the error for this message."""
+        """Send a message, possibly as part of a batch. Raises: the error for this message."""
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((message, done))
         if self._calls < MAX_CALLS:
@@ -46,7 +46,7 @@ class PutBatcher:
         await done
 
     async def _send_waiting(self) -> None:
-        """Send batches until no message waits, and hand each outcome to the `put` that waits for it."""
+        """Send batches until the queue is empty, passing each result to the waiting `put` call."""
         while self._waiting:
             count = _count_fitting(message for message, _ in self._waiting)
             batch = self._waiting[:count]
@@ -58,11 +58,11 @@ class PutBatcher:
                     done.set_result(None)
                 else:
                     done.set_exception(outcome)
-        # No `await` may come between the check of the queue and this line: the next `put` must see that no sender runs.
+        # Don't `await` between the queue check and this line: the next `put` must see that no sender is running.
         self._calls -= 1
 
     async def _outcomes(self, batch: Sequence[tuple[bytes, object]]) -> Sequence[BaseException | None]:
-        """Send a batch and return one outcome for each message, whatever happens, because a caller waits for each."""
+        """Send a batch and return one result per message, even on failure, because each has a waiting caller."""
         try:
             outcomes = await self._send([message for message, _ in batch])
         except CloudError as error:
@@ -75,7 +75,7 @@ class PutBatcher:
 
 
 def _count_fitting(messages: Iterable[bytes]) -> int:
-    """Return how many of the messages fit into one batch, at least one."""
+    """Return how many of the messages fit in one batch (at least one)."""
     sums = itertools.accumulate(map(len, messages))
     return max(
         1, sum(1 for _ in itertools.takewhile(lambda length: length <= MAX_BYTES, itertools.islice(sums, AT_ONCE)))

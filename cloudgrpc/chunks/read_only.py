@@ -1,4 +1,4 @@
-"""Decide whether a node's disk accepts new chunks, and explain to operators why not."""
+"""Decide whether a node's disk can accept new chunks and, if it can't, tell admins why."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A failed write makes the node read-only for at least this long.
+# Minimum time a node stays read-only after a failed write.
 TROUBLE_S = 30.0
 
 
 @dataclass(frozen=True)
 class Trouble:
-    """The last write that failed. `is_disk_full`: whether it failed for lack of space."""
+    """The most recent failed write. `is_disk_full` is true if it failed for lack of space."""
 
     at: float
     is_disk_full: bool
@@ -32,9 +32,9 @@ class Trouble:
 
 
 class ReadOnly:
-    """Tracks whether a node's disk can be written.
+    """Tracks whether a node's disk is writable.
 
-    `reserve_bytes` must stay free on the disk. `clock` returns seconds and never goes back.
+    `reserve_bytes` is the space that must stay free on the disk. `clock` is a monotonic clock in seconds.
     """
 
     def __init__(self, folder: NodeFolder, disk: Os, reserve_bytes: int, clock: Callable[[], float]) -> None:
@@ -46,11 +46,10 @@ class ReadOnly:
         self._is_trying = False
 
     def note_failure(self, error: OSError) -> None:
-        """Record that a write failed."""
         self._trouble = Trouble(self._clock(), error.errno in FULL_ERRNOS, error.strerror or str(error))
 
     def note_no_space(self, length: int) -> None:
-        """Record that a chunk of `length` bytes was refused for lack of space."""
+        """Record that a chunk of `length` bytes was rejected for lack of space."""
         self._trouble = Trouble(self._clock(), is_disk_full=True, refused_bytes=length)
 
     def note_space_freed(self) -> None:
@@ -58,7 +57,7 @@ class ReadOnly:
             self._trouble = None
 
     def problem(self, used_bytes: int, capacity_bytes: int) -> problems.NodeProblem | None:
-        """Return why the disk accepts no new chunks now, or None if it accepts them."""
+        """Return the reason the disk can't accept new chunks, or None if it can."""
         try:
             is_read_only = self._disk.is_read_only(self._folder.path)
             free = self._disk.free_bytes(self._folder.path)
@@ -66,7 +65,8 @@ class ReadOnly:
             log.warning("%s: %s", self._folder.path, error)
             return problems.SpaceUnknown(error=error.strerror or str(error))
         try:
-            # A dead file system still reports its free space, but opens no file. A healthy one reads this from memory.
+            # A failed file system still reports its free space but can't open files. A healthy one serves this read
+            # from memory.
             (self._folder.path / "identity.json").read_bytes()
         except OSError as error:
             return problems.ReadFailed(error=error.strerror or str(error))
@@ -79,9 +79,9 @@ class ReadOnly:
         return self._recent_trouble()
 
     def trial(self) -> Callable[[], None] | None:
-        """Return a function that tests whether the disk can be written again, or None if no test is due.
+        """Return a function that tests whether the disk is writable again, or None if no test is due.
 
-        The function may block for long on a failing disk.
+        The function may block for a long time on a failing disk.
         """
         trouble = self._trouble
         if trouble is None or trouble.is_disk_full or self._is_trying or self._clock() < trouble.at + TROUBLE_S:
@@ -90,7 +90,7 @@ class ReadOnly:
         return self._try_writing
 
     def _try_writing(self) -> None:
-        """Write and delete a small file. Success ends the read-only state, and a failure renews it."""
+        """Write and delete a small file. Success clears the read-only state; failure extends it."""
         target = self._folder.tmp / f"trial.{secrets.token_hex(4)}"
         try:
             write_durably(self._disk, NewFile(target.with_name(f"{target.name}.new"), target, [b"trial"]))
@@ -104,9 +104,9 @@ class ReadOnly:
             self._is_trying = False
 
     def _recent_trouble(self) -> problems.NodeProblem | None:
-        """Return the problem of the last failed write, if it still keeps the node read-only.
+        """Return the problem from the last failed write, if it's still keeping the node read-only.
 
-        A lack of space expires after TROUBLE_S. Any other failure lasts until a trial write succeeds.
+        An out-of-space failure expires after `TROUBLE_S`. Any other failure lasts until a test write succeeds.
         """
         trouble = self._trouble
         if trouble is None:

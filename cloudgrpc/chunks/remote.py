@@ -1,4 +1,4 @@
-"""The chunk store of a node on another machine, called through NodeService."""
+"""The chunk store of a node on another machine, accessed through NodeService."""
 
 from __future__ import annotations
 
@@ -36,27 +36,28 @@ if TYPE_CHECKING:
 IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
 
-# Puts up to this size to the same node are batched. A small file fits together with its header.
+# Maximum size of a put that is batched with others for the same node. Enough for a small file plus its header.
 SMALL_BYTES = 257 << 10
 
-# A node whose disk reads fewer bytes per second than this counts as failing.
+# Minimum disk read speed in bytes per second. A slower node is treated as failing.
 SLOWEST_READ = 4 << 20
 
-# gRPC's error texts for calls on a connection that the node closed because of its age: the call arrived just then, or
-# chunks delayed the answer to the node's last ping by 20 s. Every call to a node can safely be repeated.
+# gRPC error messages for requests on a connection that the node closed for reaching its maximum age. Either the request
+# arrived just as it closed, or chunks delayed the response to the node's last ping by 20 s. All node requests are safe
+# to retry.
 AGED = "max_age"
 PING_LATE = "ping timeout"
 
-# Such a call is tried only this many times, because the node controls the text of the error.
+# Attempts after these errors are limited, because the node controls the error message.
 TRIES = 5
 
 
 class _Calls:
-    """The calls that a node offers, on one connection."""
+    """A node's RPC methods, bound to one connection."""
 
     def __init__(self, channel: grpc.aio.Channel) -> None:
         self.stub = NodeServiceStub(channel)
-        # Takes a serialized message, so that all replicas of a chunk can send the same one.
+        # Takes a serialised message, so the same message can be sent for every replica of a chunk.
         self.store: grpc.aio.UnaryUnaryMultiCallable[bytes, pb.StoreChunkResponse] = channel.unary_unary(
             "/cloudstorage.NodeService/StoreChunk", response_deserializer=pb.StoreChunkResponse.FromString
         )
@@ -69,15 +70,20 @@ class _Calls:
 
 
 class RemoteStore:
-    """The chunk store of the node at `host:port`. Create it within a running event loop.
+    """The chunk store of the node at `host:port`. Must be created inside a running event loop.
 
-    `node_id`: "" accepts any node at this address.
-    `timeout_s`: for how long a call may make no progress. Verifying may take several times as long.
-    `current_tls`: returns our key and certificate and the trusted authorities. None means plaintext.
-    `expected`: the name in the node's certificate.
-    `watch`: is called after each call, with None or with the node's failure.
-    `carriers`: if the address leads into tunnels, returns their peers. The bytes on those connections then show whether
-    a call makes progress.
+    `node_id`: the expected node, or "" to accept any node at this address.
+
+    `timeout_s`: how long a request may go without progress. Verification may take several times as long.
+
+    `current_tls`: returns our key, our certificate and the trusted CAs. None means plaintext.
+
+    `expected`: the name expected in the node's certificate.
+
+    `watch`: called after each request, with the node's error or None.
+
+    `carriers`: if the address is reached through tunnels, returns the tunnels' peers. Progress is then measured on
+    those connections.
     """
 
     def __init__(
@@ -98,12 +104,12 @@ class RemoteStore:
         self._watch = watch
         self._secret = secret
         self._node_id = node_id
-        # On a slow line, small chunks would wait for seconds behind the buffers that a large one fills. So they get a
-        # connection of their own, which is opened only then.
+        # On a slow connection, small chunks would wait for seconds behind the buffers filled by a large chunk. They get
+        # a separate connection, which is only opened in that case.
         self._channel, self._bypass = (
             ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected) for _ in range(2)
         )
-        # The line watches the bytes that move to and from the node, to tell a slow call from a stalled one.
+        # Monitors traffic to and from the node, to tell a slow request from a stalled one.
         self.line = Line(host, port, self._answers, carriers)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
@@ -111,8 +117,8 @@ class RemoteStore:
     async def put(self, chunk: Chunk) -> tuple[str, ...]:
         check_chunk(chunk)
         if chunk.wire is None:
-            # Keep the bytes only once, as a view into the message. With two copies the gateway grew by 215 MiB instead
-            # of 175.
+            # Keep a single copy of the data, as a view into the message. With two copies, the gateway's memory use grew
+            # by 215 MiB instead of 175 MiB.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
         if len(chunk.wire) > SMALL_BYTES:
             await self._send(lambda calls: calls.store, chunk.wire)
@@ -127,13 +133,16 @@ class RemoteStore:
         return chunk
 
     async def fetch(self, chunk_id: str) -> Chunk:
-        """Return the chunk as `get` does, but unverified: the caller must compare the bytes with the checksum."""
+        """Return a chunk like `get`, but unverified. The caller must check the data against the checksum."""
         packed = await self._call(lambda calls: calls.retrieve, pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)))
         data, rest = split_data(packed)
         return Chunk(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
 
     async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
-        """Return for up to 64 small chunks what `fetch` would return or raise. Raises: NodeUnavailable."""
+        """Fetch up to 64 small chunks, returning for each what `fetch` would return or raise.
+
+        Raises: NodeUnavailable.
+        """
         request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
 
         def retrieve(calls: _Calls) -> Any:
@@ -144,7 +153,7 @@ class RemoteStore:
         except CloudError as error:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
-                # An older node lacks this RPC. That is no failure, so the chunks are fetched one by one.
+                # Older nodes don't have this RPC. That isn't a node failure, so fetch the chunks individually.
                 return await asyncio.gather(*map(self._fetch_outcome, chunk_ids))
             if not self._closed:
                 self._watch(error)
@@ -188,17 +197,18 @@ class RemoteStore:
         return ids
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None:
-        """Make this node fetch a chunk from the node at `host:port` and store it.
+        """Ask this node to fetch a chunk from the node at `host:port` and store it.
 
-        `source_id`: the node that must be there; "" accepts any.
-        Raises: what `get` raises at the source and `put` here; ChunkCorrupt if the source has other bytes under this
-        ID.
+        `source_id`: the node expected at that address, or "" to accept any.
+
+        Raises: the errors of `get` on the source and of `put` on this node; ChunkCorrupt if the source has different
+        data under this ID.
         """
         check_chunk(Chunk(chunk_id, b"", checksum))
         request = pb.CopyChunkRequest(
             chunk_id=chunk_id, checksum=checksum, source_host=host, source_port=port, source_node_id=source_id
         )
-        # An error that this node reports may be the source's fault, so it does not count as this node's failure.
+        # An error reported by this node may be the source's fault, so don't count it against this node.
         await self._call(
             lambda calls: calls.stub.CopyChunk,
             request,
@@ -207,9 +217,9 @@ class RemoteStore:
         )
 
     async def verify(self, claims: Sequence[Claim]) -> Verified:
-        """Make this node read up to 1000 chunks and compare them with their checksums.
+        """Ask this node to read up to 1000 chunks and verify their checksums.
 
-        Raises: NodeUnavailable if no result is known.
+        Raises: NodeUnavailable if no results were received.
         """
         request = pb.VerifyChunksRequest(
             chunks=[pb.ChunkClaim(chunk_id=check_id(one.chunk_id), checksum=one.checksum) for one in claims]
@@ -223,23 +233,26 @@ class RemoteStore:
         return Verified(outcomes, response.bytes_read)
 
     async def direct_access(self) -> DirectAccess | None:
-        """Return how this node serves clients, or None if it does not. Raises: NodeUnavailable, NotOffered."""
+        """Return how clients can access this node directly, or None if they can't.
+
+        Raises: NodeUnavailable, NotOffered.
+        """
         request = pb.GetDirectAccessRequest()
-        # Not watched, because an older node that lacks the call is not unhealthy.
+        # Don't report failures: an older node that doesn't have this RPC isn't unhealthy.
         reply = await self._call(lambda calls: calls.stub.GetDirectAccess, request, watch=lambda _: None)
         is_offered = 0 < reply.port <= 65535 and reply.keys
         return DirectAccess(reply.host, reply.port, reply.keys[:2], reply.clock_ms) if is_offered else None
 
     async def upkeep_limits(self) -> UpkeepLimits:
-        """Return what this node allows repair and scrubbing now. Raises: as `direct_access`."""
+        """Return this node's current limits for repair and scrubbing. Raises: same as `direct_access`."""
         request = pb.GetUpkeepLimitsRequest()
         reply = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, watch=lambda _: None)
         return UpkeepLimits(reply.paused, max(0.0, reply.repair_mib_s), max(0.0, reply.scrub_mib_s))
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
-        """Store several small chunks, and return one outcome for each: None or the error.
+        """Store several small chunks and return one result per chunk: None or an error.
 
-        Raises: NodeUnavailable if no outcome is known.
+        Raises: NodeUnavailable if no results were received.
         """
         response = await self._send(
             lambda calls: calls.store_many,
@@ -252,7 +265,7 @@ class RemoteStore:
         return outcomes
 
     async def close(self) -> None:
-        """Close the connection. Running calls fail as if the node were gone."""
+        """Close the connection. Requests in progress fail as if the node were unavailable."""
         self._closed = True
         await asyncio.gather(self._channel.close(), self._bypass.close())
         await self.line.close()
@@ -265,7 +278,7 @@ class RemoteStore:
         return True
 
     async def _send(self, method: Callable[[_Calls], Any], message: bytes, watch: Watch | None = None) -> Any:
-        """Do as `_call` with a message that holds chunks, when it is its turn."""
+        """Queue a message containing chunks on the outward lane, then send it with `_call`."""
         return await self.line.outward.run(
             len(message), lambda: self._call(method, message, 1, watch, load=Load.OUTWARD)
         )
@@ -279,10 +292,12 @@ class RemoteStore:
         *,
         load: Load = Load.INWARD,
     ) -> Any:
-        """Call the node and return its reply. Raises: the node's error; NodeUnavailable.
+        """Send a request to the node and return the response.
 
-        `method` selects the call. It is typed loosely, because the generated stubs have synchronous types.
-        `watch`: called instead of the store's own `watch`.
+        `method` selects the RPC. It's loosely typed because the generated stubs have synchronous types. `watch`
+        overrides the store's own `watch` callback.
+
+        Raises: the node's error; NodeUnavailable.
         """
         if self._closed:
             raise self._unavailable("the connection was closed")
@@ -296,7 +311,7 @@ class RemoteStore:
                 watch(error)
             raise error from failure
         except asyncio.CancelledError as error:
-            # Closing a channel cancels its calls. The caller must not take that for its own cancellation.
+            # Closing a channel cancels its requests. The caller mustn't mistake that for being cancelled itself.
             task = asyncio.current_task()
             if self._closed and not (task and task.cancelling()):
                 raise self._unavailable("the connection was closed") from error
@@ -305,9 +320,9 @@ class RemoteStore:
         return answer
 
     async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object) -> Any:
-        """Make a call, and repeat it if the connection was closed for its age or broke during a long transfer.
+        """Send a request, retrying if the connection reached its maximum age or broke during a long transfer.
 
-        Every call to a node can safely be repeated. The last of TRIES attempts raises its error.
+        All node requests are safe to retry. After `TRIES` attempts, the last error is raised.
         """
         metadata = ((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id))
         for tries_left in reversed(range(TRIES)):
@@ -316,16 +331,17 @@ class RemoteStore:
                 return await method(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
                 is_aged = any(text in (failure.details() or "") for text in (AGED, PING_LATE))
-                # A call only lasts this long on a slow line that works. There a tunnel can end for its age, too.
+                # A request only lasts this long on a connection that is slow but working. In that case a tunnel can
+                # reach its maximum age too.
                 was_slow = clock.monotonic() - began > self._timeout_s and not _is_from_node(failure)
                 if self._closed or not tries_left or not (is_aged or was_slow):
                     raise
         raise AssertionError("the last attempt always returns or raises")
 
     async def _error(self, failure: grpc.aio.AioRpcError | TimeoutError, timeout_s: float) -> CloudError:
-        """Convert a failed call to an error.
+        """Convert a failed request to a CloudError.
 
-        If the failure has no CloudGrpc error code, it did not come from the node itself.
+        A failure without a CloudGrpc error code didn't come from the node itself.
         """
         if isinstance(failure, TimeoutError):
             return self._unavailable(f"no response within {timeout_s:g} s")

@@ -1,4 +1,4 @@
-"""A chunk store on top of several others: it writes each chunk to some of them and reads the first intact copy."""
+"""A chunk store that writes each chunk to several underlying stores and reads the first intact copy."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
     Store = TypeVar("Store", bound=ChunkStore)
-    # The arguments are the store's name, the chunk's ID and the error.
+    # Called with the store name, the chunk ID and the error.
     OnTrouble = Callable[[str, str, CloudError], None]
 
-# The checks whether a read lags are this far apart.
+# Interval between checks for a lagging read.
 LOOK_S = 0.5
 
 
 class ReplicatedStore:
-    """Stores each chunk in `wanted` of the `stores`, which are candidates in order of preference.
+    """Stores each chunk in `wanted` of the `stores`, which are listed in order of preference.
 
-    A chunk counts as stored once `quorum` of them hold it. `on_trouble` is called for every store that fails, even if
-    another one replaces it. Its chunk ID is "" if the failure did not concern a single chunk.
+    A chunk counts as stored once `quorum` stores have it. `on_trouble` is called for every store that fails, even if
+    another store takes its place. The chunk ID passed to it is "" if the failure wasn't specific to one chunk.
     """
 
     def __init__(
@@ -56,9 +56,9 @@ class ReplicatedStore:
         return "+".join(store.name for store in self._stores)
 
     async def put(self, chunk: Chunk) -> tuple[str, ...]:
-        """Store the chunk in several stores and return their names.
+        """Write the chunk to several stores and return their names.
 
-        Raises: as `ChunkStore.put`; QuorumMissed if too few stores hold it.
+        Raises: same as `ChunkStore.put`; QuorumMissed if too few stores accepted the chunk.
         """
         check_chunk(chunk)
         candidates = iter(self._stores)
@@ -69,15 +69,15 @@ class ReplicatedStore:
         return holders
 
     async def _put_one_copy(self, chunk: Chunk, candidates: Iterator[ChunkStore]) -> tuple[str, ...]:
-        """Store one copy in the next candidate that accepts it; return () if none does.
+        """Write one copy to the next candidate that accepts it, or return () if none does.
 
-        All copies share the iterator of candidates, so that no two copies go to the same store.
+        All copies share one iterator of candidates, so no two copies go to the same store.
         """
         for store in candidates:
             try:
                 return await store.put(chunk)
             except (ChunkRefused, InvalidField):
-                # Our own bytes are wrong, so no other store would accept them.
+                # The data we sent is invalid, so no other store would accept it either.
                 raise
             except CloudError as error:
                 self._on_trouble(store.name, chunk.chunk_id, error)
@@ -86,14 +86,15 @@ class ReplicatedStore:
     async def get(self, chunk_id: str) -> Chunk:
         """Return the first intact copy.
 
-        Raises: ChunkCorrupt or ChunkMissing if every store answered and none has an intact copy; else NodeUnavailable.
+        Raises: ChunkCorrupt or ChunkMissing if every store responded and none has an intact copy; otherwise
+        NodeUnavailable.
         """
         return await first_whole(self._stores, chunk_id, lambda store: store.get(chunk_id), self._on_trouble)
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
-        """Delete chunks from all stores, and return the IDs that may be left.
+        """Delete chunks from all stores and return the IDs of any that may remain.
 
-        An unreachable store may still have all of them.
+        An unreachable store may still have all of the chunks.
         """
         for chunk_id in chunk_ids:
             check_id(chunk_id)
@@ -111,9 +112,9 @@ class ReplicatedStore:
             return chunk_ids
 
     async def page(self, after: str, limit: int) -> list[str]:
-        """Return the next IDs of all stores.
+        """Return the next page of chunk IDs across all stores.
 
-        This fails if one store fails: a list without its chunks would look like a loss.
+        Fails if any store fails, because chunks missing from the list would appear to be lost.
         """
         check_after(after)
         pages = await _gather(store.page(after, limit) for store in self._stores)
@@ -127,9 +128,11 @@ async def first_whole(
     on_trouble: OnTrouble,
     lags: Callable[[Store, Store], bool] = lambda _asked, _next: False,
 ) -> Answer:
-    """Return what `get` returns for the first store where it succeeds. Raises: as `ReplicatedStore.get`.
+    """Return the first successful result of calling `get` on the stores.
 
-    `lags(asked, next)` says whether to ask the next store already, while the one that was asked last goes on.
+    `lags(asked, next)` decides whether to start on the next store while the most recently tried one is still working.
+
+    Raises: same as `ReplicatedStore.get`.
     """
     check_id(chunk_id)
     failures: list[CloudError] = []
@@ -154,7 +157,7 @@ async def first_whole(
 
 
 def _as_unavailable(store_name: str, error: CloudError) -> CloudError:
-    """Convert an error that does not prove that the copy is gone to NodeUnavailable."""
+    """Convert an error to NodeUnavailable unless it proves that the copy is lost."""
     if isinstance(error, ChunkCorrupt | ChunkMissing | NodeUnavailable):
         return error
     unavailable = NodeUnavailable(node_id=store_name, reason=str(error).rstrip("."))
@@ -163,15 +166,15 @@ def _as_unavailable(store_name: str, error: CloudError) -> CloudError:
 
 
 def _rank(error: CloudError) -> int:
-    """Rank an error by the chance that the chunk can still be read: lower is better.
+    """Rank an error by how likely it is that the chunk can still be read. Lower is better.
 
-    An unreachable store may have the chunk intact. A damaged copy can at least be inspected.
+    An unreachable store may have an intact copy, and a corrupt copy can at least be inspected.
     """
     return [NodeUnavailable, ChunkCorrupt, ChunkMissing].index(type(error))
 
 
 async def _gather(work: Iterable[Coroutine[Any, Any, Answer]]) -> list[Answer]:
-    """Run all coroutines concurrently. If one fails or the caller is cancelled, cancel the others and wait for them."""
+    """Run coroutines concurrently. If one fails or the caller is cancelled, cancel and await the rest."""
     tasks = [asyncio.create_task(one) for one in work]
     try:
         return await asyncio.gather(*tasks)

@@ -1,6 +1,7 @@
-"""Compress and encrypt chunks on their way to the nodes, and undo both on the way back.
+"""Compress and encrypt chunks for storage on nodes, and decrypt and decompress them when they're read.
 
-A chunk is compressed exactly if it is shorter than its content. The encryption authenticates that.
+A stored chunk is compressed if and only if it's shorter than its content. Whether it's compressed is authenticated by
+the encryption.
 """
 
 from __future__ import annotations
@@ -18,14 +19,17 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.encryption.sealing import Seal
 
-# Below this size, encrypting or hashing takes no longer than the switch to another thread.
+# Below this size, encrypting or hashing takes no longer than switching to another thread.
 INLINE_BYTES = 64 << 10
 
 
 def build_chunk(
     seal: Seal | None, chunk_id: str, position: int, parts: Sequence[bytes | memoryview], *, compress: bool = False
 ) -> Chunk:
-    """Return the chunk, ready to send. Without a seal it is not compressed, as nothing would authenticate that."""
+    """Build a chunk that is ready to send.
+
+    Without a seal the chunk isn't compressed, because the use of compression couldn't be authenticated.
+    """
     if seal is None:
         return Chunk.of_parts(chunk_id, parts)
     frame = compressed(parts) if compress else None
@@ -36,14 +40,16 @@ def build_chunk(
 
 
 def saved_bytes(seal: Seal | None, chunk: Chunk, length: int) -> int:
-    """Return by how much `build_chunk` has shortened a content of this length."""
+    """Return how many bytes `build_chunk` saved by compressing content of the given length."""
     return length + TAG_BYTES - len(chunk.data) if seal else 0
 
 
 def opened(seal: Seal, position: int, chunk: Chunk, length: int, piece_bytes: int) -> Sequence[memoryview]:
-    """Return the verified content of a chunk, which has `length` bytes. Raises: ChunkCorrupt.
+    """Decrypt and verify a chunk whose content is `length` bytes long.
 
-    Each piece has its own memory, so that a stalled client does not hold the whole chunk.
+    Each returned piece is allocated separately, so a stalled client doesn't keep the whole chunk in memory.
+
+    Raises: ChunkCorrupt.
     """
     stored = len(chunk.data) - TAG_BYTES
     if stored == length:
@@ -59,7 +65,7 @@ def opened(seal: Seal, position: int, chunk: Chunk, length: int, piece_bytes: in
 
 
 async def decrypted(seal: Seal, position: int, chunk: Chunk, length: int, piece_bytes: int) -> Sequence[memoryview]:
-    """Do as `opened`, in a thread if the chunk is long. Decrypting and decompressing release Python's global lock."""
+    """Call `opened`, in a thread if the chunk is large. Decryption and decompression release the GIL."""
     if length < INLINE_BYTES:
         return opened(seal, position, chunk, length, piece_bytes)
     return await asyncio.to_thread(opened, seal, position, chunk, length, piece_bytes)

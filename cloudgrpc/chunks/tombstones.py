@@ -1,6 +1,6 @@
-"""Remember the chunks that a node deleted, for as long as a ticket could write them again.
+"""Remember the chunks a node has deleted for as long as a ticket could still be used to rewrite them.
 
-Memory is enough, because all tickets end with the node's process.
+They don't need to be persisted, because all tickets become invalid when the node's process exits.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ KEPT_S = (TICKET_MS + REQUEST_MS) / 1000
 
 
 class Tombstones:
-    """A set of chunk IDs that keeps each for at least KEPT_S. Safe to use from several threads."""
+    """A thread-safe set of chunk IDs that retains each ID for at least `KEPT_S`."""
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock

@@ -1,8 +1,8 @@
 """The operations behind the shell and `cloudgrpc.Drive`. They are synchronous and talk only to a gateway.
 
-`session.Gateway` connects to a gateway, and `session.Session` adds the session token of a signed-in person.
-With a session, `places.Places` finds files and folders by path or ID, and `transfers.transfer.Transfers` uploads and
-downloads files. A call that fails raises a `CloudError` of `cloudgrpc.errors`.
+`session.Gateway` connects to a gateway, and `session.Session` adds a signed-in user's session token. Given a session,
+`places.Places` finds files and folders by path or ID, and `transfers.transfer.Transfers` uploads and downloads files.
+Failed requests raise a `CloudError` from `cloudgrpc.errors`.
 
     with Gateway("localhost:50051") as gateway:
         session = Session(gateway, SessionStore(config_folder()).signed_in(gateway.address).session_token)

@@ -1,4 +1,4 @@
-"""Find the access key that a program was given."""
+"""Load an access key from a file or the environment."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ FILE_VARIABLE = "CLOUDGRPC_KEY_FILE"
 
 
 def given_key(file: str | Path | None = None) -> str:
-    """Return the key in `file`, or else that of CLOUDGRPC_KEY or CLOUDGRPC_KEY_FILE, or "" if none is given.
+    """Return the key from `file`, CLOUDGRPC_KEY or CLOUDGRPC_KEY_FILE, in that order, or "" if none is set.
 
-    An empty variable is an error. A script that is meant for one folder must not fall back to a session, whose root
-    is the whole drive.
+    An empty variable is an error: a script meant for one folder must not fall back to a session, whose root is the
+    whole drive.
 
     Raises: LocalFile, InvalidField.
     """

@@ -1,4 +1,4 @@
-"""Read and change the account that is signed in, its sessions and its access keys."""
+"""View and manage the signed-in account, its sessions and its access keys."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ def who_am_i(session: Session) -> pb.WhoAmIResponse:
 
 
 def rename(session: Session, full_name: str) -> str:
-    """Change the person's name, and return it as it was stored."""
+    """Change the user's name and return it as stored."""
     request = pb.ChangeNameRequest(session_token=session.token, full_name=full_name)
     return session.call(session.gateway.auth.ChangeName, request).full_name
 
 
 def export(session: Session) -> Iterator[bytes]:
-    """Yield everything that is stored about the person, as pieces of one JSON text."""
+    """Yield all data stored about the user, as fragments of a single JSON document."""
     request = pb.ExportAccountRequest(session_token=session.token)
     return (reply.data for reply in session.gateway.stream(session.gateway.auth.ExportAccount, request))
 
 
 def close(session: Session, verification_token: str) -> str:
-    """Close the account, and return when its files will be deleted."""
+    """Close the account and return the time when its files will be deleted."""
     request = pb.CloseAccountRequest(session_token=session.token, verification_token=verification_token)
     return session.call(session.gateway.auth.CloseAccount, request).closes_at
 
@@ -47,7 +47,7 @@ def sessions(session: Session) -> Sequence[pb.SessionInfo]:
 
 
 def end_sessions(session: Session, session_id: str | None) -> int:
-    """End one session, or with None all but this one. Return how many have ended."""
+    """Sign out one session, or all other sessions if `session_id` is None. Return the number signed out."""
     request = pb.EndSessionRequest(session_token=session.token, session_id=session_id or "", others=session_id is None)
     return session.call(session.gateway.auth.EndSession, request).ended
 

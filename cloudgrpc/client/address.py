@@ -1,12 +1,12 @@
-"""Parse the paths that people type: absolute, relative to the current folder, or within what others share.
+"""Parse paths typed by users: absolute, relative to the current folder, or inside items shared with them.
 
-Nothing here asks the gateway.
+This module never contacts the gateway.
 
-/photos/a.jpg                          in one's own drive
-../a.jpg                               relative to the current folder
-shared:                                the list of people who share something with me
-shared:alice@example.org               the list of what one of them shares
-shared:alice@example.org/photos/a.jpg  a file within it
+    /photos/a.jpg                          in the user's own drive
+    ../a.jpg                               relative to the current folder
+    shared:                                the people who share items with the user
+    shared:alice@example.org               the items that Alice shares
+    shared:alice@example.org/photos/a.jpg  a file inside one of those items
 """
 
 from __future__ import annotations
@@ -28,25 +28,25 @@ WILD = re.compile(r"[*?\[]")
 
 @dataclass(frozen=True)
 class Address:
-    """A path as a tuple of names, whether something exists there or not."""
+    """A path as a tuple of components. The path doesn't have to exist."""
 
     names: tuple[str, ...] = ()
-    # The path lies within what others share. Its first name is then the owner's e-mail address.
+    # Whether the path is under `shared:`. If so, its first component is the owner's email address.
     is_shared: bool = False
 
     @property
     def is_shared_list(self) -> bool:
-        """Whether this is `shared:`, the list of owners, or `shared:OWNER`, the list of what one of them shares."""
+        """Whether this is `shared:` (the list of owners) or `shared:OWNER` (the items shared by one owner)."""
         return self.is_shared and len(self.names) < 2
 
     @property
     def name(self) -> str:
-        """The last name, or "" for the root folder and for `shared:`."""
+        """The last component, or "" for the root folder and `shared:`."""
         return self.names[-1] if self.names else ""
 
     @property
     def parent(self) -> Address:
-        """The folder above. Both the root folder and `shared:` have the root folder of one's own drive as parent."""
+        """The parent folder. The parent of both the root folder and `shared:` is the user's root folder."""
         return Address(self.names[:-1], self.is_shared) if self.names else Address()
 
     def child(self, name: str) -> Address:
@@ -62,7 +62,7 @@ SHARED_LIST = Address(is_shared=True)
 
 
 def address_of(word: str, current: Address = ROOT) -> Address:
-    """Return the address that `word` means in the folder `current`. `.` and `..` work as in a shell."""
+    """Parse the path `word` relative to the folder `current`. `.` and `..` work as in a shell."""
     if word.startswith(SHARED):
         start = SHARED_LIST
         rest = word.removeprefix(SHARED)
@@ -83,9 +83,9 @@ def is_pattern(name: str) -> bool:
 
 
 def matcher(pattern: str) -> Callable[[str], bool]:
-    """Return a function that tells whether a name matches `pattern`, which may contain `*`, `?` and `[abc]`.
+    """Return a function that tests whether a name matches `pattern`, which may use `*`, `?` and `[abc]`.
 
-    Upper and lower case differ. Unicode forms of the same letters, kinds of spaces and direction marks do not.
+    Matching is case-sensitive, but ignores differences in Unicode normalisation, space characters and direction marks.
     """
     fits = re.compile(fnmatch.translate(loose_key(pattern))).match
     return lambda name: fits(loose_key(name)) is not None

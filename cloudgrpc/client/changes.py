@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Target:
-    """The folder and the name that a moved or copied item gets."""
+    """The destination folder and name for a move or copy."""
 
     folder: RemotePlace
-    # With "", the item keeps its old name.
+    # The new name, or "" to keep the current one.
     name: str
 
     def path(self, source: RemotePlace) -> str:
@@ -42,9 +42,9 @@ def make_folder(places: Places, word: str) -> RemotePlace:
 
 
 def make_folders(places: Places, word: str, on_made: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
-    """Return a folder. If it is missing, create it and all missing folders above it.
+    """Return a folder, creating it and any missing parents if necessary.
 
-    Raises: the errors of `Places.new`; UsageWrong if a file has one of the names.
+    Raises: the errors of `Places.new`; UsageWrong if a path component is a file.
     """
     try:
         return places.folder(word)
@@ -64,7 +64,9 @@ def make_folders(places: Places, word: str, on_made: Callable[[RemotePlace], Non
 def move(session: Session, source: RemotePlace, target: Target, if_version: int | None) -> None:
     """Move or rename a file or folder.
 
-    `if_version`: the move fails unless this is the file's newest version. Raises: NameTaken, VersionMoved.
+    `if_version`: only move the file if this is its latest version.
+
+    Raises: NameTaken, VersionMoved.
     """
     request = pb.MoveFileRequest(
         session_token=session.token,
@@ -82,10 +84,12 @@ def move(session: Session, source: RemotePlace, target: Target, if_version: int 
 def copy(
     session: Session, source: RemotePlace, target: Target, may_replace: bool, if_version: int | None = None
 ) -> pb.CopyFileResponse:
-    """Copy a file or a whole folder within the gateway, without transferring any content.
+    """Copy a file or a whole folder on the server, without transferring any content.
 
-    `may_replace`: if a file has the target's name, the copy becomes its next version. `if_version`: the version that
-    this replaced file must have. Raises: NameTaken, VersionMoved.
+    `may_replace`: if a file with the target name exists, store the copy as its next version. `if_version`: the expected
+    version of the file being replaced.
+
+    Raises: NameTaken, VersionMoved.
     """
     request = pb.CopyFileRequest(
         session_token=session.token,
@@ -129,7 +133,7 @@ def remove(
 def delete(
     session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None, if_match: str = ""
 ) -> bool:
-    """Delete whatever has this ID with its contents, even in the trash. Return whether that was permanent."""
+    """Delete an item and its contents by ID, even if it's in the trash. Return whether it was permanent."""
     request = pb.DeleteFileRequest(
         session_token=session.token,
         file_id=entry_id,

@@ -1,4 +1,4 @@
-"""List and mark the person's favourites."""
+"""List, add and remove the user's favourites."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ if TYPE_CHECKING:
 
 
 def favourites(session: Session) -> list[RemotePlace]:
-    """Return the favourites by their paths, also those in shares."""
+    """Return the user's favourites sorted by path, including those in shared items."""
     request = pb.ListFavouritesRequest(session_token=session.token, page_size=PAGE)
     found = (one for page in paging.pages(session, session.gateway.files.ListFavourites, request) for one in page.found)
     return sorted((place_of(one, one.path, one.permission) for one in found), key=lambda place: path_key(place.path))
 
 
 def set_favourite(session: Session, place: RemotePlace, *, is_favourite: bool) -> None:
-    """Mark a file or folder, or remove the mark. Raises: UsageWrong, Missing."""
+    """Add a file or folder to the favourites, or remove it. Raises: UsageWrong, Missing."""
     if place.path == "/" or not place.entry_id:
         raise UsageWrong(reason=f"{place.path} can't be added to favourites; choose a file or folder inside it")
     request = pb.SetFavouriteRequest(session_token=session.token, file_id=place.entry_id, is_favourite=is_favourite)

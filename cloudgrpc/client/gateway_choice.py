@@ -12,10 +12,10 @@ if TYPE_CHECKING:
 
 
 def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
-    """Return the gateway to use if neither a flag nor a setting names one: that of the last sign-in.
+    """Return the gateway to use when no flag or setting specifies one: normally the last one signed in to.
 
-    A script that is signed in at the default gateway stays there. A sign-in elsewhere must not redirect a nightly
-    `sync --delete` to another drive.
+    A script that is signed in at the default gateway keeps using it. Signing in elsewhere must not redirect a nightly
+    `sync --delete` to another server.
     """
     try:
         last = store.last_address() or default
@@ -29,7 +29,7 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
 
 
 def gateway_address(address: str, option: str = "--gateway") -> str:
-    """Return `address` if it is HOST:PORT, or several of these with commas between. Raises: UsageWrong."""
+    """Validate and return an address: HOST:PORT, or a comma-separated list of them. Raises: UsageWrong."""
     listed = address.replace(", ", ",")
     for one in listed.split(","):
         host, _, port = one.rpartition(":")

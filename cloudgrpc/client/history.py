@@ -1,4 +1,4 @@
-"""List, restore and delete what the drive keeps of the past: events, older versions and the trash."""
+"""List, restore and delete a drive's history: events, previous versions and the trash."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ EVENTS_PER_PAGE = 1000
 
 
 def event_pages(session: Session, wanted: int, folder_id: str = "") -> Iterator[list[pb.HistoryEntry]]:
-    """Yield the user's events page by page, or the changes in a folder. `wanted`: how many in all, or 0 for all."""
+    """Yield pages of the user's events, or of a folder's changes, up to `wanted` in total (0 for all)."""
     request = pb.ListHistoryRequest(
         session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE), folder_id=folder_id
     )
@@ -36,7 +36,7 @@ def versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
 
 
 def restore_version(session: Session, file: RemotePlace, number: int, if_version: int | None) -> int:
-    """Make the content of a version the newest again, and return the number of the newest version."""
+    """Restore the content of a previous version and return the latest version number."""
     request = pb.RestoreVersionRequest(
         session_token=session.token, file_id=file.entry_id, version=number, expected_version=if_version
     )
@@ -51,24 +51,26 @@ def delete_version(session: Session, file: RemotePlace, number: int, if_match: s
 
 
 def delete_older_versions(session: Session, place: RemotePlace, if_match: str = "") -> pb.DeleteOlderVersionsResponse:
-    """Permanently delete the older versions of a file, or of all files below a folder."""
+    """Permanently delete the previous versions of a file, or of all files under a folder."""
     entry_id = losses.versions_scope_id(place)
     request = pb.DeleteOlderVersionsRequest(session_token=session.token, file_id=entry_id, if_match=if_match)
     return session.call(session.gateway.history.DeleteOlderVersions, request, TREE_TIMEOUT_S)
 
 
 def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
-    """Yield the items in the trash page by page, newest first. `size`: 0 leaves it to the gateway."""
+    """Yield pages of items in the trash, newest first. If `size` is 0, the gateway chooses the page size."""
     request = pb.ListTrashRequest(session_token=session.token, page_size=size)
     for page in paging.pages(session, session.gateway.history.ListTrash, request):
         yield page.entries
 
 
 def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: str, is_anyway: bool = False) -> str:
-    """Restore an item from the trash, and return its new path.
+    """Restore an item from the trash and return its new path.
 
-    `folder`, `name`: None and "" for the former ones. `is_anyway`: instead of failing, use the root folder if the
-    former folder is gone, and add a number to a name that is taken. Raises: NameTaken, PlaceGone.
+    `folder`, `name`: pass None and "" to use the original folder and name. `is_anyway`: instead of failing, use the
+    root folder if the original folder no longer exists, and add a number if the name is taken.
+
+    Raises: NameTaken, PlaceGone.
     """
     request = pb.RestoreFileRequest(
         session_token=session.token,
@@ -81,7 +83,7 @@ def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: s
 
 
 def restore_since(session: Session, since: str) -> pb.RestoreSinceResponse:
-    """Restore everything that was deleted since a moment, which is RFC 3339 text."""
+    """Restore everything deleted since the given RFC 3339 timestamp."""
     request = pb.RestoreSinceRequest(session_token=session.token, since=since)
     return session.call(session.gateway.history.RestoreSince, request, TREE_TIMEOUT_S)
 
@@ -89,10 +91,10 @@ def restore_since(session: Session, since: str) -> pb.RestoreSinceResponse:
 def preview_rewind(
     session: Session, folder: RemotePlace | None = None, moment: str = "", *, reveal: bool, trash_photos: bool
 ) -> pb.PreviewRewindResponse:
-    """Return what a rewind would change. Without folder and moment, it is the one that undoes the last.
+    """Return the changes a rewind would make. With no folder or timestamp, preview undoing the last rewind.
 
-    `reveal`: also bring back what a link or share would then show for the first time, instead of withholding it.
-    `trash_photos`: also move the photos and videos that were added since to the trash, instead of keeping them.
+    `reveal`: also restore items that a link or share would then expose for the first time, instead of withholding them.
+    `trash_photos`: also move photos and videos added since then to the trash, instead of keeping them.
     """
     if folder and (folder.is_shared_list or not folder.is_folder):
         raise UsageWrong(reason=f"{folder.path} isn't a folder in your drive")

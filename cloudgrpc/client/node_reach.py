@@ -1,4 +1,4 @@
-"""Find out and remember which of a gateway's nodes this computer can reach."""
+"""Probe and remember which of a gateway's nodes are reachable from this computer."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ if TYPE_CHECKING:
 VARIABLE = "CLOUDGRPC_DIRECT"
 CONNECT_S = 2.0
 
-# A transfer waits at most this long for nodes behind a firewall.
+# Maximum time a transfer waits for nodes that are behind a firewall.
 PROBE_S = 0.25
 
 REMEMBERED_S = 600.0
 
-# A node that has failed is left out for this long.
+# How long a node is skipped after a failure.
 LEFT_OUT_S = 60.0
 
 
 class NodeReach:
-    """Safe to use from several threads. `list_nodes(token)` asks the gateway at `address`."""
+    """Tracks which nodes are reachable. Thread-safe. `list_nodes(token)` queries the gateway at `address`."""
 
     def __init__(self, address: str, list_nodes: Callable[[str], pb.ListDirectNodesResponse], *, is_tls: bool) -> None:
         self._is_local = all(rpc.is_loopback(one.rpartition(":")[0]) for one in address.split(","))
-        # The line to another machine counts as slow, until a download shows that it is quick.
+        # A connection to another machine is assumed to be slow until a download shows that it's fast.
         self.is_line_quick = self._is_local
         self._is_enabled = os.environ.get(VARIABLE, "").lower() not in {"0", "false", "no", "off"}
         self._is_tls = is_tls
         self._list_nodes = list_nodes
         self._listed = pb.ListDirectNodesResponse()
         self._context: ssl.SSLContext | None = None
-        # The values say until when each node is left out.
+        # The time until which each node is skipped.
         self._left_out: dict[tuple[str, str, int], float] = {}
         self._lock = threading.Lock()
         self._explored = threading.Event()
@@ -56,7 +56,7 @@ class NodeReach:
 
     @property
     def share(self) -> float:
-        """The share of the online nodes that can be used now, 0 to 1."""
+        """The fraction of online nodes that are currently usable, from 0 to 1."""
         return sum(map(self.is_usable, self._listed.nodes)) / max(1, self._listed.online_nodes)
 
     @property
@@ -64,10 +64,10 @@ class NodeReach:
         return [node.node_id for node in self._listed.nodes if not self.is_usable(node)]
 
     def explore(self, token: str, *, wait: bool) -> None:
-        """Probe all nodes in a background thread, unless that was done within the last REMEMBERED_S.
+        """Probe all nodes in a background thread, unless they were probed within the last `REMEMBERED_S`.
 
-        Transfers use the result to decide whether to bypass the gateway. `token`: the session token with which the
-        gateway is asked for its nodes. `wait`: block until the result is known.
+        Transfers use the result to decide whether to bypass the gateway. `token`: the session token used to request the
+        node list. `wait`: block until the result is available.
         """
         if not self._is_enabled:
             return
@@ -86,24 +86,24 @@ class NodeReach:
         self._left_out[_key(node)] = time.monotonic() + seconds
 
     def connect(self, node: pb.DirectNode) -> ChunkConnection:
-        """Connect to a node. With TLS it must prove that it is this node. Raises: OSError."""
-        # This import is late, because it loads ssl, which most commands do not need.
+        """Connect to a node, verifying its identity if TLS is used. Raises: OSError."""
+        # Imported lazily because it loads ssl, which most commands don't need.
         from cloudgrpc.network import chunk_http
 
         return chunk_http.connect(node.host, node.port, self._context, node.certificate_name, CONNECT_S)
 
     def _is_allowed(self, node: pb.DirectNode) -> bool:
-        # A loopback address of a node means the gateway's machine.
+        # A node's loopback address refers to the gateway's machine.
         if rpc.is_loopback(node.host):
             return self._is_local and (self._context is not None or not self._is_tls)
-        # Plaintext leaves this machine only if the connection to the gateway does so, too.
+        # Only send plaintext to another machine if the gateway connection already does.
         return self._context is not None or not (self._is_tls or self._is_local)
 
     def _explore(self, token: str) -> None:
         try:
             self._probe_all(self._list_nodes(token))
         except (CloudError, OSError, ValueError):
-            # The gateway is an older one, or there is a fault that the transfer itself will report.
+            # Either the gateway is too old, or the transfer itself will report the error.
             self._known_until = time.monotonic() + LEFT_OUT_S
         finally:
             self._explored.set()
@@ -111,8 +111,8 @@ class NodeReach:
     def _probe_all(self, listed: pb.ListDirectNodesResponse) -> None:
         """Try to connect to all listed nodes in parallel, and wait briefly for the results.
 
-        A new or failed node is left out until its probe succeeds, which may still happen after this call has
-        returned. `listed.authorities` has the CA certificates by which nodes are verified, and is empty without TLS.
+        A new or previously failed node is skipped until its probe succeeds, which may be after this method returns.
+        `listed.authorities` contains the CA certificates used to verify nodes, and is empty without TLS.
         """
         if listed.authorities:
             from cloudgrpc.network.chunk_http import client_context

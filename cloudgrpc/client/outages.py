@@ -1,4 +1,4 @@
-"""Wait for a gateway that is overloaded or has stopped answering, because people's lines drop for minutes."""
+"""Wait for an overloaded or unresponsive gateway, because users' connections can drop for minutes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PROBE_PAUSE_S = 0.5
 
 
 class Probed(Protocol):
-    """What this module needs of a `session.Gateway`."""
+    """The parts of `session.Gateway` that this module needs."""
 
     address: str
     answers: int
@@ -29,7 +29,7 @@ class Probed(Protocol):
 
 
 def chosen_retry_s(given: float | None = None) -> float | None:
-    """Return `given`, or else the time in the environment, or None. Raises: InvalidField."""
+    """Return the retry time from the argument or the environment, or None if unset. Raises: InvalidField."""
     text = os.environ.get(VARIABLE, "").strip()
     if given is None and not text:
         return None
@@ -43,10 +43,11 @@ def chosen_retry_s(given: float | None = None) -> float | None:
 
 
 class Outages:
-    """Waits until one gateway answers again. Safe to use from several threads.
+    """Waits for a gateway to respond again. Thread-safe.
 
-    `retry_s`: the longest wait without progress. With None it is `default_s`, and only a gateway that has answered
-    before is waited for, so that a wrong address fails at once. `report` gets a sentence at the start and at the end.
+    `retry_s`: the maximum time to wait without progress. If None, `default_s` is used, and only if the gateway has
+    responded before, so that a wrong address fails immediately. `report` is called with a message when an outage starts
+    and ends.
     """
 
     def __init__(
@@ -59,18 +60,21 @@ class Outages:
         self._gateway = gateway
         self._retry_s = default_s if retry_s is None else retry_s
         self._report = report
-        # The gateway's count of answers must exceed this. After a vain wait, further calls thus fail at once.
+        # Only wait if the gateway's response count exceeds this, so later requests fail immediately after an
+        # unsuccessful wait.
         self._answers = 0 if retry_s is None else -1
         self._is_reported = False
         self._overload_reported_until_s = 0.0
         self._lock = threading.Lock()
 
     def wait(self, waited_s: float, stop: threading.Event) -> float:
-        """Wait until the gateway answers or `stop` is set. Return the seconds waited, or 0 if it answered at once.
+        """Wait until the gateway responds or `stop` is set, and return the seconds waited.
 
-        `waited_s`: how long the caller has waited already without progress, which counts towards the limit. The user
-        is told once that the connection is lost, and once that it is back. Raises: GatewayUnreachable if the limit is
-        reached.
+        Returns 0 if the gateway responds immediately. `waited_s`: how long the caller has already waited without
+        progress, which counts towards the limit. The user is notified once when the connection is lost and once when
+        it's restored.
+
+        Raises: GatewayUnreachable if the limit is reached.
         """
         began_s = time.monotonic()
         if self._is_answering():
@@ -84,16 +88,17 @@ class Outages:
             else:
                 continue
             return time.monotonic() - began_s
-        # This makes `is_waiting` false until the gateway answers again, so other calls do not repeat the wait.
+        # Make `is_waiting` false until the gateway responds again, so other requests don't repeat the wait.
         self._answers = self._gateway.answers
         self._is_reported = False
         raise GatewayUnreachable(address=self._gateway.address)
 
     def wait_out_overload(self, pause_s: float, waited_s: float, stop: threading.Event) -> float:
-        """Pause before a call is repeated that an overloaded gateway has refused.
+        """Pause before retrying a request that an overloaded gateway rejected.
 
-        Return the seconds waited, or 0 if the caller should give up. `pause_s`: the pause that the gateway asked for.
-        `waited_s`: the caller's earlier waits without progress. The notice is shown at most once in DEFAULT_RETRY_S.
+        Returns the seconds waited, or 0 if the caller should give up. `pause_s`: the delay requested by the gateway.
+        `waited_s`: how long the caller has already waited without progress. The user is notified at most once every
+        `DEFAULT_RETRY_S`.
         """
         if waited_s >= self._retry_s:
             return 0
@@ -109,7 +114,7 @@ class Outages:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether an outage would be waited out now."""
+        """Whether a request would currently wait for an outage to end instead of failing."""
         return self._retry_s > 0 and self._gateway.answers > self._answers
 
     def _is_answering(self) -> bool:

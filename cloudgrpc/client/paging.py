@@ -23,7 +23,7 @@ def pages(
     request: Request,
     timeout_s: float = CALL_TIMEOUT_S,
 ) -> Iterator[Reply]:
-    """Yield the replies of a call that has `page_token` and `next_page_token`."""
+    """Yield each response of an RPC that is paginated with `page_token` and `next_page_token`."""
     asked: Any = request
     while True:
         page: Any = caller.call(method, request, timeout_s)
@@ -34,7 +34,7 @@ def pages(
 
 
 def limited(lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
-    """Yield the lists until they have had `wanted` items in all. 0 means no limit."""
+    """Yield the lists, truncated to `wanted` items in total. 0 means no limit."""
     left = wanted or None
     for items in lists:
         yield (page := list(islice(items, left)))

@@ -1,4 +1,4 @@
-"""A session whose calls wait at the gateway's rate limit and outlast a dropped line."""
+"""A session that retries requests after rate limiting and dropped connections."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class PatientSession(Session):
-    """Repeats a call only if that cannot make a change twice."""
+    """A session that retries a request only when doing so can't apply a change twice."""
 
     def __init__(self, gateway: Gateway, token: str, outages: Outages) -> None:
         super().__init__(gateway, token)
@@ -30,11 +30,11 @@ class PatientSession(Session):
         *,
         is_repeatable: bool = False,
     ) -> Reply:
-        """Call a method, and repeat it after a rate limit, an overload or a dropped line.
+        """Call a method, retrying after rate limiting, overload or a dropped connection.
 
-        After a dropped line, the call is repeated only if it merely reads, was never sent, or `is_repeatable` says
-        that the caller copes with a change that arrives twice. `STOP` holds the event by which a cancelled transfer
-        ends this thread's waiting.
+        After a dropped connection, a request is only retried if it's read-only, was never sent, or `is_repeatable` says
+        that the caller can handle the change being received twice. `STOP` contains the event that a cancelled transfer
+        sets to interrupt this thread's wait.
         """
         return Calls(outages=self.outages, stop=STOP.get(None)).persistently(
             lambda: self.gateway.call(method, request, timeout_s),
@@ -44,7 +44,7 @@ class PatientSession(Session):
 
 
 def _had_no_effect(request: object, error: CloudError) -> bool:
-    # This import is late, because it is slow.
+    # Imported lazily because it's slow to import.
     from cloudgrpc.network.failover_channel import may_repeat
 
     return may_repeat(cast("grpc.Call", error.__cause__), request)

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Gateway, Session
 
-# This many digits of a payment's ID are shown, which is enough to tell payments apart.
+# Number of payment ID digits to display. Enough to tell payments apart.
 SHOWN_ID = 12
 
-# A user must type at least this many digits of a payment's ID.
+# Minimum number of payment ID digits that a user must type.
 MIN_ID_DIGITS = 6
 
 WHOLE_ID = 32
@@ -33,10 +33,7 @@ class Payments:
         self._service = session.gateway.payments
 
     def pages(self, wanted: int = 0) -> Iterator[list[pb.PaymentRecord]]:
-        """Yield the payments page by page, newest first.
-
-        `wanted`: the number of payments in all, or 0 for every payment.
-        """
+        """Yield pages of payments, newest first, up to `wanted` payments in total (0 for all)."""
         request = pb.GetPaymentHistoryRequest(
             session_token=self._session.token, limit=min(wanted or PAGE, PAGE), shows_currency=True
         )
@@ -48,7 +45,7 @@ class Payments:
         return (payment for page in self.pages() for payment in page)
 
     def id_of(self, beginning: str | None) -> str:
-        """Return the full payment ID for its first digits, or that of the newest payment for None.
+        """Expand a prefix to a full payment ID. For None, return the newest payment's ID.
 
         Raises: PaymentUnknown, UsageWrong.
         """
@@ -57,25 +54,25 @@ class Payments:
             if newest is None:
                 raise PaymentUnknown.told("You don't have any payments yet.")
             return newest.payment_id
-        # The gateway checks a full ID.
+        # Full IDs are validated by the gateway.
         return beginning if len(beginning) >= WHOLE_ID else named(beginning, self.all()).payment_id
 
     def under_way(self) -> list[pb.PaymentRecord]:
-        """Return the payments that have not ended. Raises: PaymentUnknown if there are none."""
+        """Return the pending payments. Raises: PaymentUnknown if there are none."""
         found = [payment for payment in self.all() if payment.status in OPEN]
         if not found:
             raise PaymentUnknown.told("You don't have any pending payments.")
         return found
 
     def newest_unused_gift(self) -> pb.PaymentRecord:
-        """Raises: PaymentUnknown if there is none."""
+        """Return the newest paid gift that hasn't been redeemed. Raises: PaymentUnknown if there is none."""
         for payment in self.all():
             if payment.is_gift and payment.status == State.COMPLETED and not payment.is_gift_used:
                 return payment
         raise PaymentUnknown.told("You don't have any paid gifts waiting to be redeemed.")
 
     def check(self, payment_id: str) -> pb.CheckPaymentStatusResponse:
-        """Return the current status of a payment. Raises: PaymentUnknown, and other errors of the gateway."""
+        """Return the current status of a payment. Raises: PaymentUnknown, and other gateway errors."""
         request = pb.CheckPaymentStatusRequest(
             session_token=self._session.token, payment_id=payment_id, shows_currency=True
         )
@@ -87,7 +84,10 @@ class Payments:
         return self._session.call(self._service.CancelPayment, request).payment
 
     def claim(self, payment_id: str, text: str, payer: str = "") -> pb.PaymentRecord:
-        """Report the transaction that paid a transfer. `text`: its ID, or the whole SMS. Return the new state."""
+        """Submit the transaction for a manual transfer and return the updated payment.
+
+        `text`: the transaction ID or the whole SMS.
+        """
         request = pb.ClaimPaymentRequest(
             session_token=self._session.token, payment_id=payment_id, text=text, payer=payer
         )
@@ -110,20 +110,23 @@ class Payments:
 
 
 def tiers(gateway: Gateway, token: str, timeout_s: float = CALL_TIMEOUT_S) -> pb.GetStorageTiersResponse:
-    """Return the tiers on sale. `token`: of the user's session; "" returns only public data."""
+    """Return the tiers on sale. `token` is the user's session token, or "" for public data only."""
     request = pb.GetStorageTiersRequest(session_token=token, shows_currency=True)
     return gateway.call(gateway.payments.GetStorageTiers, request, timeout_s)
 
 
 def is_without_purchases(offer: pb.GetStorageTiersResponse) -> bool:
-    """Return whether the drive sells nothing, and none of the user's storage was bought earlier."""
+    """Return whether the server sells no storage and none of the user's storage was purchased."""
     return offer.has_no_shop and not any(source.payment_id for source in offer.sources)
 
 
 def order(
     session: Session, tier: pb.StorageTier, provider: str, phone: str, quantity: int = 1, *, is_gift: bool = False
 ) -> pb.InitiatePaymentRequest:
-    """Return the request for one purchase. Sending it again charges nothing more. `tier`: with the whole amount."""
+    """Build an idempotent purchase request: resending it doesn't charge the customer again.
+
+    The amount in `tier` must be the total for the whole quantity.
+    """
     return pb.InitiatePaymentRequest(
         session_token=session.token,
         tier_id=tier.tier_id,
@@ -138,7 +141,7 @@ def order(
 
 
 def named(beginning: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRecord:
-    """Return the one payment whose ID begins with `beginning`. Raises: PaymentUnknown, UsageWrong."""
+    """Return the only payment whose ID starts with `beginning`. Raises: PaymentUnknown, UsageWrong."""
     start = beginning.strip().lower()
     if len(start) < MIN_ID_DIGITS:
         raise UsageWrong(

@@ -1,6 +1,6 @@
-"""Find files and folders by what a person types: a path, an ID, or a path within what others share.
+"""Look up files and folders from user input: a path, an ID, or a path inside a shared item.
 
-The module `address` describes the paths. An ID has 32 hexadecimal digits.
+See the `address` module for the path syntax. An ID is 32 hexadecimal digits.
 """
 
 from __future__ import annotations
@@ -34,29 +34,29 @@ if TYPE_CHECKING:
 
 PAGE = 1000
 
-# A folder has this `file_count` if the gateway does not report the number.
+# The `file_count` of a folder when the gateway doesn't report it.
 UNTOLD = -1
 
-# Valid names may begin with these, but a gateway refuses them as a prefix.
+# Valid names can start with these, but the gateway rejects them as prefixes.
 NO_NAMES = {".", ".."}
 
 
 @dataclass(frozen=True)
 class RemotePlace:
-    """A file, a folder or a list of shares that exists at the gateway."""
+    """An existing file, folder or list of shares on the server."""
 
-    # The root folder has "". A list of shares has its path here, which is not an ID.
+    # Empty for the root folder. For a list of shares, this is its path rather than an ID.
     entry_id: str
-    # The root folder has the name "".
+    # Empty for the root folder.
     name: str
-    # This is the path as a person types it.
+    # The path as the user would type it.
     path: str
     file: pb.FileEntry | None = None
-    # This is None for a file, for the root folder and for lists of shares.
+    # None for files, the root folder and lists of shares.
     folder: pb.FolderEntry | None = None
-    # The permission is "own", "write" or "read".
+    # One of "own", "write" or "read".
     permission: str = "own"
-    # This is "" if the gateway did not report the owner.
+    # Empty if the gateway didn't report the owner.
     owner_email: str = ""
 
     @property
@@ -99,27 +99,28 @@ class WorkingFolder:
 
 @dataclass
 class Places:
-    """Finds files and folders for the person who is signed in.
+    """Looks up files and folders for the signed-in user.
 
-    `session`: the connection and session token to use. `working`: the folder to which relative paths refer.
-    Create a new object for each command, because it reads the list of shares only once.
+    `session`: the connection and session token to use. `working`: the base folder for relative paths. Create a new
+    instance for each command, because the list of shares is only fetched once.
     """
 
     session: Session
     working: WorkingFolder
-    # A name is also found if it differs only in its kinds of spaces or in direction marks.
+    # Whether to also match names that differ only in space characters or direction marks.
     is_loose: bool = True
-    # The shares are cached separately for each state of consent.
+    # Cached shares, keyed by consent state.
     _shares: dict[str, Shares] = field(default_factory=dict, init=False)
-    # This request for a list is sent together with the next lookup.
+    # A listing request to send along with the next lookup.
     _listing: pb.ListFilesRequest | None = field(default=None, init=False)
     _first_page: tuple[pb.ListFilesRequest, pb.ListFilesResponse] | None = field(default=None, init=False)
 
     def find(self, word: str) -> RemotePlace:
-        """Return what `word` names: a path or an ID.
+        """Look up a file or folder by path or ID.
 
-        A word that looks like an ID is a path only if nothing has that ID.
-        Raises: Missing; InvalidField if it cannot be a path.
+        Input that looks like an ID is only treated as a path if nothing has that ID.
+
+        Raises: Missing; InvalidField if it isn't a valid path.
         """
         check_word(word)
         if ID.fullmatch(word):
@@ -128,9 +129,9 @@ class Places:
         return self.at(self.address(word))
 
     def folder(self, word: str) -> RemotePlace:
-        """Return the folder that `word` names, if files can be stored in it.
+        """Look up a folder that can contain files, by path or ID.
 
-        Raises: Missing, InvalidField; UsageWrong if it is a file or a list of shares.
+        Raises: Missing, InvalidField; UsageWrong if it's a file or a list of shares.
         """
         found = self.find(word)
         if not found.is_folder:
@@ -140,10 +141,11 @@ class Places:
         return found
 
     def new(self, word: str) -> tuple[RemotePlace, str]:
-        """Return the existing folder and the name for something that is to be created at the path `word`.
+        """Return the existing parent folder and the name for a new item at the path `word`.
 
-        Something with that name may exist already.
-        Raises: Missing, InvalidField; UsageWrong if it would lie in a file or in a list of shares.
+        An item with that name may already exist.
+
+        Raises: Missing, InvalidField; UsageWrong if the parent is a file or a list of shares.
         """
         check_word(word)
         address = self.address(word)
@@ -154,25 +156,31 @@ class Places:
         return self._require_folder(self.at(address.parent)), address.name
 
     def expand(self, words: Sequence[str]) -> list[RemotePlace]:
-        """Return everything that the words name, without duplicates. Any part of a path may have wildcards.
+        """Look up paths or IDs, expanding wildcards in any path component and dropping repeated results.
 
-        A part is a pattern only if nothing has exactly that name, wildcards included.
-        Raises: Missing, also if a pattern matches nothing; InvalidField.
+        A component is only treated as a pattern if nothing has that literal name.
+
+        Raises: Missing, including when a pattern matches nothing; InvalidField.
         """
         found = {place.path: place for word in words for place in self._expand(word)}
         return list(found.values())
 
     def expect_listing(self, *, with_trash: bool, with_checksums: bool, briefly: bool) -> None:
-        """Let the next lookup also bring the first of these `pages` if it finds a folder. This saves a round trip."""
+        """Save a round trip by having the next lookup also fetch the first page if it finds a folder.
+
+        The options are the same as for `pages`.
+        """
         self._listing = _list_request("", PAGE, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
 
     def children(
         self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, briefly: bool = False
     ) -> Iterator[RemotePlace]:
-        """Yield what a folder contains, folders first, each kind in natural order.
+        """Yield a folder's contents, folders first and then files, each in natural sort order.
 
-        `prefix`: only entries whose names begin with it, in the order of code points. `page`: the number of entries per
-        request. `briefly`: as in `pages`. Raises: Missing.
+        `prefix`: only yield entries whose names start with this, in code point order. `page`: the number of entries per
+        request. `briefly`: see `pages`.
+
+        Raises: Missing.
         """
         pages = self.pages(folder, prefix, size=page, with_checksums=not briefly, briefly=briefly)
         return (place for each in pages for place in each)
@@ -189,11 +197,15 @@ class Places:
         briefly: bool = False,
         with_stamps: bool = False,
     ) -> Iterator[list[RemotePlace]]:
-        """Yield what a folder contains in lists of at most `size` entries. Those renamed meanwhile may come last.
+        """Yield a folder's contents in lists of at most `size` entries.
 
-        `prefix`: only entries whose names begin with it. `with_trash`: include deleted entries.
-        `ahead`: request the next page while the caller works on this one.
-        `briefly`: files need only ID, name, size, time of change and link target. Raises: Missing, FolderBusy.
+        Entries that are renamed during the listing may come last.
+
+        `prefix`: only yield entries whose names start with this. `with_trash`: include deleted entries. `ahead`:
+        prefetch the next page while the caller processes the current one. `briefly`: only each file's ID, name, size,
+        modification time and symlink target are needed.
+
+        Raises: Missing, FolderBusy.
         """
         if folder.is_shared_list:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
@@ -202,23 +214,23 @@ class Places:
         request.session_token = self.session.token
         request.folder_id = folder.entry_id
         request.with_stamp = with_stamps
-        # A rename between two pages can move an entry into a page that was already read. So the folder is listed
-        # again if its count of renames has changed, and `passes` filters out the entries that were already yielded.
+        # A rename between two pages can move an entry to a page that has already been read. If the folder's rename
+        # count changes, list it again and use `passes` to skip the entries already yielded.
         passes = Passes(folder.path)
         while True:
             renames = []
             for page in self._replies(request, ahead=ahead):
                 renames.append(page.rename_count)
-                # Filter here, too: an older gateway ignores the prefix and sends all entries.
+                # Filter here too, because older gateways ignore the prefix and send all entries.
                 found = members_of(folder, page)
                 yield [place for place in found if _begins(place.name, prefix) and passes.is_new(place.entry_id)]
             if passes.is_complete(renames[0], renames[-1]):
                 return
 
     def _replies(self, request: pb.ListFilesRequest, *, ahead: bool) -> Iterator[pb.ListFilesResponse]:
-        """Yield the pages of one pass over a folder. `ahead`: request the next page before this one is yielded.
+        """Yield the pages of one pass over a folder. If `ahead` is set, prefetch each next page.
 
-        The first page needs no call if the lookup of the folder has brought it along (see `expect_listing`).
+        The first page isn't requested again if it came with the folder lookup (see `expect_listing`).
         """
         method = self.session.gateway.files.ListFiles
         known = self._first_page
@@ -235,19 +247,19 @@ class Places:
             except Overloaded:
                 if not following:
                     raise
-                # Unlike the request that was sent ahead, this call waits until the gateway is ready.
+                # Unlike the prefetch, this request waits until the gateway is ready.
                 page = self.session.call(method, request)
 
     def address(self, word: str) -> Address:
-        """Return the address of a path that was typed in the current folder, whether it exists or not."""
+        """Parse a path relative to the current folder. The path doesn't have to exist."""
         return address_of(word, self.working.address)
 
     def near(self, place: RemotePlace) -> str:
-        """Return the path relative to the current folder if the place lies below it, else the full path."""
+        """Return the path relative to the current folder if the item is under it, otherwise the full path."""
         return place.path.removeprefix(f"{self.working.path.rstrip('/')}/") or place.path
 
     def at(self, address: Address) -> RemotePlace:
-        """Return what exists at an address. Raises: Missing; InvalidField for a name that no file can have."""
+        """Return the item at an address. Raises: Missing; InvalidField if a name is invalid."""
         if address == ROOT:
             return ROOT_PLACE
         if address.is_shared_list:
@@ -259,18 +271,18 @@ class Places:
         return place if address.names[2:] else replace(place, name=share.name)
 
     def with_details(self, place: RemotePlace) -> RemotePlace:
-        """Return the place with all details that the gateway has; listings contain only some. Raises: Missing."""
+        """Return the item with its full details, since listings only include some. Raises: Missing."""
         if place.is_shared_list:
             return place
         found = _place(self._resolved("", place.entry_id), place.path)
         return replace(found, name=place.name) if place.path.startswith(SHARED) else found
 
     def by_id(self, word: str) -> RemotePlace:
-        """Return the file or folder with this ID, with the path that this person would type for it. Raises: Missing."""
+        """Look up a file or folder by ID, with its path as this user would type it. Raises: Missing."""
         reply = self._resolved("", word.lower())
         if reply.permission == "own":
             return _place(reply, reply.path)
-        # For a share the gateway's path begins with the shared folder, which may have another name in this person's
+        # For a share, the gateway's path starts with the shared folder, which may have a different name in this user's
         # list.
         top, *below = address_of(reply.path).names
         shares = self._shared_by(reply.owner_email).values()
@@ -293,11 +305,10 @@ class Places:
         return _place(reply, str(_as_stored(address, reply.path, len(names))))
 
     def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
-        """Ask the gateway what lies at `path` below the entry with the ID `start_id`, where "" is the root folder.
+        """Ask the gateway to resolve `path` relative to the entry `start_id` ("" for the root folder).
 
-        With `loosely`, names also match if they differ only in kinds of spaces or in direction marks. If
-        `expect_listing` has announced a listing, the reply brings the folder's first page, which is kept for
-        `_replies` and saves a round trip.
+        With `loosely`, names also match if they differ only in space characters or direction marks. If `expect_listing`
+        was called, the response includes the folder's first page, which is cached for `_replies` to save a round trip.
         """
         listing = self._listing
         self._listing = None
@@ -312,10 +323,10 @@ class Places:
         return reply
 
     def _expand(self, word: str) -> list[RemotePlace]:
-        """Return what one word names. Its wildcards are expanded only if nothing has exactly that path."""
+        """Look up one path or ID, expanding wildcards only if nothing has that literal path."""
         check_word(word)
         address = self.address(word)
-        # The names of the current folder are never patterns, even if it no longer exists.
+        # Never treat components of the current folder's path as patterns, even if the folder no longer exists.
         typed = set(word.removeprefix(SHARED).split("/"))
         patterns = [index for index, name in enumerate(address.names) if name in typed and is_pattern(name)]
         if not patterns:
@@ -323,14 +334,14 @@ class Places:
         try:
             return [self.at(address)]
         except (Missing, InvalidField):
-            # Nothing has exactly this name, or the pattern is not a valid name.
+            # Nothing has this literal name, or the pattern isn't a valid name.
             found = self._matching(address, patterns[0])
         if not found:
             raise Missing.told(f"No files or folders match {word}.")
         return found
 
     def _matching(self, address: Address, first: int) -> list[RemotePlace]:
-        """Return what matches an address. `first`: the index of its first name that may be a pattern."""
+        """Return the items matching an address. `first` is the index of the first possible pattern component."""
         names = list(address.names)
         try:
             found = [self.at(Address(tuple(names[:first]), address.is_shared))]
@@ -341,7 +352,7 @@ class Places:
         return found
 
     def _match_in(self, folder: RemotePlace, name: str) -> list[RemotePlace]:
-        """Return what a folder contains under exactly this name, or else what matches it as a pattern."""
+        """Return the item in a folder with exactly this name, or else the items matching it as a pattern."""
         with suppress(Missing, InvalidField):
             return [self.at(address_of(folder.path).child(name))]
         if not is_pattern(name):
@@ -351,7 +362,7 @@ class Places:
         return sorted(found, key=natural_key)
 
     def _shared_list(self, address: Address) -> RemotePlace:
-        """Return the place of `shared:` or `shared:OWNER`. Raises: Missing if that person shares nothing with me."""
+        """Look up `shared:` or `shared:OWNER`. Raises: Missing if the owner shares nothing with this user."""
         if address != SHARED_LIST and not self._shared_by(address.name):
             raise Missing(what=str(address))
         return RemotePlace(str(address), address.name, str(address), permission="read")
@@ -366,9 +377,11 @@ class Places:
         yield from sorted((_shared_place(address.child(share.name), share) for share in shares), key=natural_key)
 
     def _share(self, address: Address) -> Share:
-        """Return the share in which an address `shared:OWNER/NAME/...` lies. Raises: Missing.
+        """Return the share that contains the address `shared:OWNER/NAME/...`.
 
-        A name that differs only in kinds of spaces or in direction marks matches if it fits exactly one share.
+        A name that differs only in space characters or direction marks is accepted if it matches exactly one share.
+
+        Raises: Missing.
         """
         owner, top, *_ = address.names
         shares = self._shared_by(owner)
@@ -379,7 +392,10 @@ class Places:
         return share
 
     def _shared_by(self, owner: str) -> dict[str, Share]:
-        """Read the waiting shares only if needed, because strangers decide how many there are."""
+        """Return one owner's shares.
+
+        Pending shares are only fetched if necessary, because anyone can add to their number.
+        """
         return self._shared("accepted").get(owner.lower()) or self._shared("waiting").get(owner.lower(), {})
 
     def _shared(self, consent: str = "") -> Shares:
@@ -389,7 +405,7 @@ class Places:
 
 
 def natural_key(place: RemotePlace) -> tuple[bool, str]:
-    """Return a key for the order of a folder's list."""
+    """Return the sort key for folder listings: folders first, then natural order by name."""
     return not place.is_folder, sort_key(place.name)
 
 
@@ -398,7 +414,12 @@ def members_of(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePl
 
 
 def check_word(word: str) -> None:
-    """Refuse an empty word: a script's unset variable must not mean the current folder. Raises: InvalidField."""
+    """Reject a path that is empty or isn't valid UTF-8.
+
+    An unset variable in a script must not be taken to mean the current folder.
+
+    Raises: InvalidField.
+    """
     if not word:
         raise InvalidField(field="path", reason="must not be empty")
     try:
@@ -408,7 +429,10 @@ def check_word(word: str) -> None:
 
 
 def sure_start(pattern: str) -> str:
-    """Return a prefix to list by. It avoids spaces, of which there are many, and scripts with direction marks."""
+    """Return a listing prefix that won't exclude any match for the pattern.
+
+    The prefix avoids spaces, which have many Unicode variants, and writing systems that use direction marks.
+    """
     start = literal_start(pattern).partition(" ")[0]
     return start if start.isascii() else ""
 
@@ -416,11 +440,11 @@ def sure_start(pattern: str) -> str:
 def _list_request(
     prefix: str, size: int, *, with_trash: bool, with_checksums: bool, briefly: bool
 ) -> pb.ListFilesRequest:
-    """Build the request for a folder's list, without the session token and the folder's ID.
+    """Build a folder listing request, without the session token or folder ID.
 
-    `briefly`: files need only ID, name, size, time of change and link target. A list by prefix comes in the order of
-    code points instead of the natural order. The gateway refuses "." and ".." as prefixes, so the caller filters by
-    those itself.
+    `briefly`: only each file's ID, name, size, modification time and symlink target are needed. With a prefix, results
+    are in code point order instead of natural order. The gateway rejects "." and ".." as prefixes, so the caller has to
+    filter on those itself.
     """
     return pb.ListFilesRequest(
         include_deleted=with_trash,
@@ -433,7 +457,7 @@ def _list_request(
 
 
 def _as_stored(address: Address, stored_path: str, count: int) -> Address:
-    """Return the address with the stored spelling for those of its last `count` names that were found loosely."""
+    """Return the address, using the stored spelling for loose matches among its last `count` components."""
     names = list(address.names)
     for back, stored in enumerate(address_of(stored_path).names[::-1][:count], 1):
         if name_key(stored) != name_key(names[-back]) and loose_key(stored) == loose_key(names[-back]):
@@ -446,7 +470,7 @@ def _begins(name: str, prefix: str) -> bool:
 
 
 def _place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:
-    """Convert the gateway's answer to a lookup into a place. `path`: the path as this person types it."""
+    """Convert a lookup response to a `RemotePlace`. `path` is the path as this user would type it."""
     file = reply.file if reply.HasField("file") else None
     folder = None if file else reply.folder
     return RemotePlace(
@@ -471,7 +495,7 @@ def _inner_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
 
 
 def _shared_place(address: Address, share: Share) -> RemotePlace:
-    """Build a place from the list of shares, which has fewer details than a folder's listing."""
+    """Build a `RemotePlace` from the list of shares, which has fewer details than a folder listing."""
     entry = share.entry
     path = str(address)
     if entry.is_folder:

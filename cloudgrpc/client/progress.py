@@ -6,20 +6,20 @@ from typing import Protocol
 
 
 class Meter(Protocol):
-    """Receives the progress of transfers. Its methods are called from any thread."""
+    """Receives progress updates from transfers. Its methods may be called from any thread."""
 
     def moved(self, count: int) -> None:
-        """Count `count` bytes as transferred. The number is negative for bytes that must be transferred again."""
+        """Record `count` bytes as transferred. The count is negative if bytes have to be transferred again."""
 
     def kept(self, count: int) -> None:
-        """Count `count` bytes that need no transfer because the destination already has them."""
+        """Record `count` bytes as skipped because the destination already has them."""
 
     def file_done(self) -> None:
-        """Count one file as finished."""
+        """Record that a file has finished."""
 
 
 class Unwatched:
-    """A meter that ignores everything, for transfers whose progress nobody watches."""
+    """A no-op meter for transfers that don't report progress."""
 
     def moved(self, count: int) -> None:
         pass

@@ -1,4 +1,4 @@
-"""Read a file of the drive as a Python file object."""
+"""Read a stored file through a Python file object."""
 
 from __future__ import annotations
 
@@ -18,23 +18,24 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
     from cloudgrpc.client.transfers.transfer import Transfers
 
-# Blocks double while a file is read in order, and are small again after a jump.
+# The block size doubles during sequential reads and resets after a seek.
 MIN_BLOCK_BYTES = 256 << 10
 MAX_BLOCK_BYTES = 16 << 20
 
 
 class RemoteFile(io.RawIOBase):
-    """Reads one version of a file in blocks. No call stays open in between, so a program may pause at will.
+    """Reads one version of a file in blocks.
 
-    A file that is read from start to end is verified before its last block is returned.
+    No request stays open between blocks, so the caller can pause for any length of time. A file that is read from start
+    to end is verified before its last block is returned.
     """
 
     mode = "rb"
 
     def __init__(self, transfers: Transfers, place: RemotePlace, version: int = 0) -> None:
-        """Open a version of a file; 0 is the newest. Later reads stay with it, even if the file is replaced."""
+        """Open a version of a file (0 for the latest). Reads use that version even if the file is replaced."""
         self._transfers = transfers
-        # The entry from the lookup saves a call if it describes the wanted version and has its checksum.
+        # Save a request by reusing the entry from the lookup, if it's the right version and includes the checksum.
         known = place.file if place.file and place.file.checksum and not version else None
         self._reader = transfers.reader(place.entry_id, known.version if known else version)
         self._info = known or self._reader.info()
@@ -42,7 +43,7 @@ class RemoteFile(io.RawIOBase):
         self.size = self._info.file_size
         self._position = 0
         self._block_start = 0
-        # This many bytes from the start of the file were hashed without a gap.
+        # Number of contiguous bytes hashed so far, from the start of the file.
         self._hashed = 0
         self._block = b""
         self._digest = blake3()
@@ -61,13 +62,13 @@ class RemoteFile(io.RawIOBase):
         return self._position
 
     def readinto(self, buffer: WriteableBuffer) -> int:
-        """Fill `buffer` from the cached block, and download a new block if the position lies outside it."""
+        """Fill `buffer` from the cached block, downloading a new block if the position is outside it."""
         if self._position >= self.size:
             return 0
         view = memoryview(buffer).cast("B")
         start = self._position - self._block_start
         if not 0 <= start < len(self._block):
-            # A read that continues at the end of the block is sequential, so the next block is twice as large.
+            # A read that continues from the end of the block is sequential, so double the block size.
             ahead = 2 * start if start == len(self._block) else 0
             self._block = self._fetch(min(max(len(view), ahead, MIN_BLOCK_BYTES), MAX_BLOCK_BYTES))
             self._block_start = self._position
@@ -87,10 +88,12 @@ class RemoteFile(io.RawIOBase):
         super().close()
 
     def _fetch(self, max_bytes: int) -> bytes:
-        """Download up to `max_bytes` from the current position, without moving the position.
+        """Download up to `max_bytes` from the current position, without advancing it.
 
-        Bytes that continue the hashed start of the file are hashed too. Once that reaches the end, the digest is
-        compared with the drive's checksum. Raises: ContentDiffers.
+        Data that extends the already hashed part of the file is added to the hash. Once the whole file is hashed, the
+        digest is compared with the stored checksum.
+
+        Raises: ContentDiffers.
         """
         start = self._position
         out = io.BytesIO()

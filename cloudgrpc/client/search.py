@@ -1,4 +1,4 @@
-"""Search everything below a folder, page by page. The commands `find` and `du` use this."""
+"""Search a folder recursively, page by page. Used by the `find` and `du` commands."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ PAGE = 1000
 
 
 def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest) -> Iterator[list[RemotePlace]]:
-    """Yield what matches `request` below a folder, one list per page.
+    """Yield the items under a folder that match `request`, one list per page.
 
-    `request` has the search criteria; this function sets its session token, folder and page size. The results
-    come in no particular order. Raises: Missing.
+    `request` contains the search criteria; this function sets its session token, folder and page size. Results are in
+    no particular order.
+
+    Raises: Missing.
     """
     request.session_token = session.token
     request.folder_id = folder.entry_id
@@ -39,10 +41,10 @@ def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:
 
 
 def path_from(searched: str, reported_path: str) -> str:
-    """Return the path that a person types for something found below the folder `searched`.
+    """Return the path that the user would type for a result found under the folder `searched`.
 
-    `reported_path`: the path that the gateway reported. It begins at the person's root folder. In a share it begins
-    with the shared folder, which may have another name in this person's list.
+    `reported_path`: the path from the gateway, which starts at the user's root folder. Inside a share it starts with
+    the shared folder instead, which may have a different name in this user's list.
     """
     address = address_of(searched)
     if not address.is_shared:

@@ -1,10 +1,10 @@
-"""A client's connection to a gateway, and the file that remembers who is signed in.
+"""A client's connection to a gateway, and the files that store who is signed in.
 
-<config folder>/cloudgrpc/          0700; see `system.files.config_folder`
-    sessions.json                   0600; gateway address -> e-mail address and session token
-    devices.json                    gateway address -> the token by which it recognizes this device
-    last-gateway                    the address of the last sign-in
-    sessions.lock                   locked while the file is changed, so that two shells do not overwrite each other
+<config folder>/cloudgrpc/      0700; see `system.files.config_folder`
+    sessions.json               0600; gateway address -> email address and session token
+    devices.json                gateway address -> token that identifies this device to the gateway
+    last-gateway                address of the gateway last signed in to
+    sessions.lock               locked during updates, so two shells don't overwrite each other
 """
 
 from __future__ import annotations
@@ -42,15 +42,15 @@ CALL_TIMEOUT_S = 10.0
 # This timeout is for calls that change a folder and all its contents.
 TREE_TIMEOUT_S = 600.0
 
-# A gateway waits 20 s for its mail server, or as long as its settings say.
+# The gateway itself waits 20 s for its email server, unless configured otherwise.
 MAIL_TIMEOUT_S = 60.0
 
 KEEPALIVE = rpc.client_keepalive()
-# Without this option, each message of a download is handed over between two threads.
+# Without this option, every download message is handed from one thread to another.
 ONE_THREAD = [("SingleThreadedUnaryStream", 1)]
-# How much a gateway may send before the client reads it. `rpc.CHANNEL_OPTIONS` sets this option to 1 MiB. gRPC uses the
-# first of two equal options, so this one must come first. Measured over a line with a round trip of 100 ms: downloads
-# reach 34 MiB/s, and 12 MiB/s with 1 MiB.
+# How much data a gateway may send before the client reads it. `rpc.CHANNEL_OPTIONS` sets the same option to 1 MiB and
+# gRPC uses the first occurrence, so this must come first. With a 100 ms round trip, measured downloads reach 34 MiB/s,
+# compared with 12 MiB/s at 1 MiB.
 AHEAD = [("grpc.http2.lookahead_bytes", 4 << 20)]
 
 Request = TypeVar("Request")
@@ -67,10 +67,13 @@ class SignIn(msgspec.Struct, frozen=True):
 class Gateway:
     """A connection to a gateway. Close it with `close`, or use it as a context manager.
 
-    `address`: HOST:PORT, or several gateways of one cluster with commas between.
+    `address`: HOST:PORT, or a comma-separated list of gateways in the same cluster.
+
     `tls`: the certificates to present and to trust. None means plaintext.
-    `on_met`: is called once, when the gateway has answered for the first time.
-    `way_out`: what an error advises people to do if the gateway does not speak TLS; "" for the usual advice.
+
+    `on_met`: called once, after the gateway's first response.
+
+    `way_out`: the advice to include in the error if the gateway doesn't use TLS, or "" for the default advice.
 
     The attributes `auth`, `files`, `storage`, `history`, `sharing`, `uploads`, `payments` and `admin` are the generated
     gRPC stubs. Pass their methods to `call` or `stream`, which convert every failure to a CloudError. To transfer
@@ -86,16 +89,16 @@ class Gateway:
         way_out: str = "",
     ) -> None:
         self.address = address
-        # This number grows with the calls that the gateway has answered.
+        # A counter that increases as the gateway responds to requests.
         self.answers = 0
         self._tls = tls
         self._on_met: Callable[[], object] | None = on_met
         self._way_out = way_out
         self._failover = _failover_channel(address, tls) if "," in address else None
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
-        # This metadata names the program and the computer, which the list of sessions shows.
+        # Metadata identifying the program and computer, shown in the list of sessions.
         self._introduction = ((rpc.CLIENT_KEY, client_words(socket.gethostname())),)
-        # These three carry file contents. Their messages are serialized by hand: see `cloudgrpc.network.wire`.
+        # These three RPCs carry file contents. Their messages are serialised by hand; see `cloudgrpc.network.wire`.
         self.upload: grpc.StreamUnaryMultiCallable[bytes, pb.UploadFileResponse] = self._channel.stream_unary(
             "/cloudstorage.FileService/UploadFile", response_deserializer=pb.UploadFileResponse.FromString
         )
@@ -149,10 +152,11 @@ class Gateway:
         request: Request,
         timeout_s: float = CALL_TIMEOUT_S,
     ) -> Reply:
-        """Call a method of one of the stubs with `request`, and return the reply.
+        """Call a stub method with `request` and return the response.
 
-        `timeout_s`: how many seconds to wait for the reply.
-        Raises: the error that the gateway reports; GatewayUnreachable, or the reason why TLS failed; CallTooSlow.
+        `timeout_s`: how many seconds to wait for the response.
+
+        Raises: the error reported by the gateway; GatewayUnreachable, or the reason TLS failed; CallTooSlow.
         """
         try:
             reply = method(request, timeout=timeout_s, metadata=self._introduction)
@@ -162,7 +166,10 @@ class Gateway:
         return reply
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
-        """Begin a call that only reads, and return a function that waits for the reply and raises as `call` does."""
+        """Start a read-only request and return a function that waits for the response.
+
+        That function raises the same errors as `call`.
+        """
         future = method.future(request, timeout=CALL_TIMEOUT_S, metadata=self._introduction)
 
         def reply() -> Reply:
@@ -170,7 +177,7 @@ class Gateway:
                 return future.result()
             except grpc.RpcError as failure:
                 error = self.error_of(failure)
-                # With several gateways, the repeated call can go to another one.
+                # With several gateways, the retry can go to a different one.
                 if self._failover and isinstance(error, Unavailable | CallTooSlow):
                     return self.call(method, request)
                 raise error from failure
@@ -178,10 +185,12 @@ class Gateway:
         return reply
 
     def is_serving(self, timeout_s: float) -> bool | None:
-        """Return whether the gateway reports that it can do all its work, or None if another kind of server answers.
+        """Return whether the gateway reports being fully operational, or None if the server isn't a gateway.
 
-        The first health check names a service that only gateways have, and the second asks for the overall state.
-        `timeout_s`: how many seconds to wait for each of the two replies. Raises: as `call`.
+        The first health check asks about a service that only gateways have, and the second asks for the overall status.
+        `timeout_s`: how many seconds to wait for each of the two responses.
+
+        Raises: same as `call`.
         """
         from grpc_health.v1 import health_pb2, health_pb2_grpc
 
@@ -195,7 +204,10 @@ class Gateway:
         return bool(health.status == health_pb2.HealthCheckResponse.SERVING)
 
     def stream(self, method: grpc.UnaryStreamMultiCallable[Request, Reply], request: Request) -> Iterator[Reply]:
-        """Yield the replies of a method that returns a stream, without a deadline. Raises: as `call`, at any reply."""
+        """Yield the responses of a streaming method, with no deadline.
+
+        Raises: same as `call`, at any point in the stream.
+        """
         replies = method(request)
         try:
             yield from replies
@@ -205,9 +217,9 @@ class Gateway:
             replies.cancel()
 
     def error_of(self, failure: grpc.RpcError) -> CloudError:
-        """Return the CloudError for a call that failed with a gRPC error.
+        """Convert a gRPC error to a CloudError.
 
-        If no connection was possible, this connects once more to find the reason, which can take a few seconds.
+        If the connection failed, this connects again to diagnose the cause, which can take a few seconds.
         """
         call = cast("grpc.Call", failure)
         if self._failover:
@@ -223,7 +235,7 @@ class Gateway:
         return self.call(self.direct.ListDirectNodes, pb.ListDirectNodesRequest(session_token=token))
 
     def _note_answer(self) -> None:
-        """Call `on_met` after the gateway's first answer. With TLS, the gateway has proved its identity by then."""
+        """Count a response and call `on_met` after the first. With TLS, the gateway is authenticated by then."""
         self.answers += 1
         on_met = self._on_met
         self._on_met = None
@@ -231,7 +243,7 @@ class Gateway:
             on_met()
 
     def _diagnose(self, details: str) -> CloudError | None:
-        """Return why client and gateway could not agree on TLS or plaintext, or None if that was not the problem."""
+        """Diagnose a TLS failure or a TLS/plaintext mismatch with the gateway. Return None if there is neither."""
         from cloudgrpc.network import tls_diagnosis
 
         if not tls_diagnosis.is_diagnosable(details):
@@ -240,7 +252,7 @@ class Gateway:
         return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out or tls_diagnosis.WAY_OUT)
 
     def close(self) -> None:
-        """Close the connection. Calls that are still running fail."""
+        """Close the connection. Any requests in progress fail."""
         self._channel.close()
 
     def __enter__(self) -> Self:
@@ -264,9 +276,9 @@ def _failover_channel(listed: str, tls: rpc.Tls | None) -> FailoverChannel:
 
 
 class Session:
-    """A gateway, and the session token of the person who is signed in there."""
+    """A gateway connection and the signed-in user's session token."""
 
-    # Without this, transfers wait only as long as a gateway takes to restart.
+    # If None, transfers only wait about as long as it takes a gateway to restart.
     outages: Outages | None = None
 
     def __init__(self, gateway: Gateway, token: str) -> None:
@@ -281,9 +293,9 @@ class Session:
         *,
         is_repeatable: bool = False,  # noqa: ARG002 - for PatientSession
     ) -> Reply:
-        """Call a method as `Gateway.call` does. The caller must put the session token into the request.
+        """Call a method like `Gateway.call`. The caller must set the session token in the request.
 
-        `is_repeatable`: the caller copes if the gateway gets this change twice.
+        `is_repeatable`: whether the caller can handle the gateway receiving this change twice.
         """
         return self.gateway.call(method, request, timeout_s)
 
@@ -294,9 +306,9 @@ class Session:
 
 
 class SessionStore:
-    """Remembers between runs who is signed in at which gateway.
+    """Stores who is signed in at each gateway between runs.
 
-    `folder`: where to keep the file, usually `config_folder()`. Gateways are known by their address, HOST:PORT.
+    `folder`: where to store the file, usually `config_folder()`. Gateways are identified by their address, HOST:PORT.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -306,32 +318,32 @@ class SessionStore:
         self._devices = folder / "devices.json"
 
     def signed_in(self, address: str) -> SignIn:
-        """Return who is signed in at a gateway. Raises: SessionEnded if nobody is; LocalFile."""
+        """Return the saved sign-in for a gateway. Raises: SessionEnded if there is none; LocalFile."""
         sign_in = self.known(address)
         if sign_in is None:
             raise SessionEnded
         return sign_in
 
     def known(self, address: str) -> SignIn | None:
-        """Return who is signed in at a gateway, or None. Raises: LocalFile."""
+        """Return the saved sign-in for a gateway, or None. Raises: LocalFile."""
         return self._read().get(_key(address))
 
     def remember(self, address: str, sign_in: SignIn) -> None:
-        """Save who is signed in at a gateway. Raises: LocalFile."""
+        """Save the sign-in for a gateway. Raises: LocalFile."""
         with self._changing() as entries:
             entries[_key(address)] = sign_in
 
     def forget(self, address: str) -> None:
-        """Delete what is saved for a gateway. The session itself stays valid there. Raises: LocalFile."""
+        """Delete the saved sign-in for a gateway. The session stays valid on the server. Raises: LocalFile."""
         with self._changing() as entries:
             entries.pop(_key(address), None)
 
     def addresses(self) -> list[str]:
-        """Return the gateways at which somebody is signed in. Raises: LocalFile."""
+        """Return the addresses of the gateways that have a saved sign-in. Raises: LocalFile."""
         return list(self._read())
 
     def last_address(self) -> str:
-        """Return the gateway of the last sign-in, or "" if it is not known. Raises: LocalFile."""
+        """Return the address of the gateway last signed in to, or "" if unknown. Raises: LocalFile."""
         try:
             address = self._last.read_text(encoding="utf-8").strip()
         except (FileNotFoundError, UnicodeDecodeError):
@@ -341,16 +353,16 @@ class SessionStore:
         return address if address.isprintable() and address.rpartition(":")[2].isdecimal() else ""
 
     def remember_last(self, address: str) -> None:
-        """Save the gateway of the last sign-in. Raises: LocalFile."""
+        """Save the address of the gateway last signed in to. Raises: LocalFile."""
         with self._changing():
             write_private(self._last, [f"{_key(address)}\n".encode()])
 
     def device_token(self, address: str) -> str:
-        """Return what a gateway recognizes this device by, or "". It outlives a sign-out."""
+        """Return the token that identifies this device to a gateway, or "". It's kept after signing out."""
         return self._device_tokens().get(_key(address), "")
 
     def remember_device(self, address: str, token: str) -> None:
-        """Save the device token of a gateway if that is possible. A sign-in works without it, too."""
+        """Save the device token for a gateway, if possible. Signing in also works without it."""
         with suppress(LocalFile), self._changing():
             write_private(self._devices, [msgspec.json.encode(self._device_tokens() | {_key(address): token})])
 
@@ -361,7 +373,7 @@ class SessionStore:
             return {}
 
     def forget_gateway(self, address: str) -> None:
-        """Do as `forget`, and also forget that the last sign-in was there. Raises: LocalFile."""
+        """Like `forget`, but also clear the last-used gateway if it's this one. Raises: LocalFile."""
         with self._changing() as entries:
             entries.pop(_key(address), None)
             if self.last_address() == _key(address):
@@ -373,15 +385,14 @@ class SessionStore:
         except FileNotFoundError:
             return {}
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-            # No session can be recovered from a damaged file. It counts as signed out, and the next sign-in replaces
-            # it.
+            # Sessions can't be recovered from a corrupt file. Treat it as signed out; the next sign-in replaces it.
             return {}
         except OSError as error:
             raise _local_file(error, self._file) from error
 
     @contextmanager
     def _changing(self) -> Iterator[dict[str, SignIn]]:
-        """Lock the folder's files, yield the sign-ins by gateway, and save them after the block. Raises: LocalFile."""
+        """Lock the folder's files, yield the sign-ins keyed by gateway, then save them. Raises: LocalFile."""
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
             self.folder.chmod(0o700)
@@ -394,7 +405,7 @@ class SessionStore:
 
 
 def client_words(host: str) -> str:
-    """Return how this program introduces itself to the gateway. gRPC metadata may contain printable ASCII only."""
+    """Return the client description for the gateway, limited to printable ASCII as gRPC metadata requires."""
     text = shell_name(__version__, host)
     return "".join(letter for letter in text if " " <= letter <= "~").strip()
 
@@ -404,5 +415,5 @@ def _key(address: str) -> str:
 
 
 def _local_file(error: OSError, path: Path) -> LocalFile:
-    """Convert an error of the operating system to a LocalFile."""
+    """Convert an OSError to a LocalFile error."""
     return LocalFile(path=error.filename or path, reason=error.strerror or error)

@@ -1,4 +1,4 @@
-"""List what this person shares with others."""
+"""List what the user shares with others."""
 
 from __future__ import annotations
 
@@ -16,9 +16,11 @@ PAGE = 1000
 
 
 def shared_by_me(session: Session, entry_id: str = "") -> Iterator[pb.ShareEntry]:
-    """Yield all shares of this person, newest first.
+    """Yield all of the user's shares, newest first.
 
-    `entry_id`: only the shares of this file or folder itself. Raises: Missing, OwnerOnly.
+    `entry_id`: only yield shares of this exact file or folder.
+
+    Raises: Missing, OwnerOnly.
     """
     request = pb.ListSharesRequest(session_token=session.token, file_id=entry_id, page_size=PAGE)
     for page in paging.pages(session, session.gateway.sharing.ListShares, request):

@@ -1,4 +1,4 @@
-"""List what others share with this person, by owner. Each entry gets a name that is unique for its owner."""
+"""List the items shared with the user, grouped by owner. Each item's name is unique for its owner."""
 
 from __future__ import annotations
 
@@ -19,27 +19,27 @@ PAGE = 1000
 
 @dataclass(frozen=True)
 class Share:
-    """A file or folder that somebody shares with this person."""
+    """A file or folder that someone shares with the user."""
 
-    # This is the name that is used in paths.
+    # The name used in paths.
     name: str
     entry: pb.SharedFileEntry
 
 
-# The outer keys are the owners' e-mail addresses, and the inner ones are the `name_key` of each name.
+# Shares keyed by the owner's email address, then by the `name_key` of the share's name.
 Shares = dict[str, dict[str, Share]]
 
 
 def shared_with_me(session: Session, consent: str = "") -> Shares:
-    """Return what others share with this person. `consent`: "accepted", "waiting", or "" for both."""
+    """Return the items shared with the user. `consent`: "accepted", "waiting", or "" for both."""
     return by_owner(_entries(session, consent))
 
 
 def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
     """Group shares by owner.
 
-    An older gateway does not name shares. Two with the same name then become `a.jpg` and `a (2).jpg`, in the order they
-    were shared.
+    Older gateways don't assign share names. In that case, two items with the same name become `a.jpg` and `a (2).jpg`,
+    in the order they were shared.
     """
     found: Shares = {}
     for entry in sorted(entries, key=lambda entry: (entry.shared_at, entry.share_token)):

@@ -1,4 +1,4 @@
-"""Give others access to files and folders, by shares and public links, and end it."""
+"""Grant and revoke access to files and folders through shares and public links."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ if TYPE_CHECKING:
 
 
 def sharable(place: RemotePlace) -> RemotePlace:
-    """Return the place. Raises: UsageWrong if it cannot be shared."""
+    """Return `place` if it can be shared. Raises: UsageWrong if it can't."""
     if not place.entry_id or place.is_shared_list:
         raise UsageWrong(reason=f"{place.path} can't be shared; share the files and folders inside it instead")
     return place
 
 
 def share(session: Session, place: RemotePlace, email: str, permission: str, until: str, *, notify: bool) -> str:
-    """Share a file or folder with the person at `email`, and return the share's token.
+    """Share a file or folder with the person at `email` and return the share token.
 
-    `permission`: "read" or "write". `until`: an RFC 3339 time, or "" for no end. `notify`: the gateway mails the
-    person about a new share.
+    `permission`: "read" or "write". `until`: an RFC 3339 timestamp, or "" for no expiry. `notify`: whether the gateway
+    emails the recipient about a new share.
     """
     request = pb.ShareFileRequest(
         session_token=session.token,
@@ -42,7 +42,7 @@ def share(session: Session, place: RemotePlace, email: str, permission: str, unt
 def share_with_list(
     session: Session, place: RemotePlace, addresses: str, permission: str, until: str, *, notify: bool
 ) -> pb.ShareWithListResponse:
-    """Share with all addresses in a text, and return the gateway's report."""
+    """Share with every email address in the given text and return the gateway's report."""
     request = pb.ShareWithListRequest(
         session_token=session.token,
         file_id=sharable(place).entry_id,
@@ -77,7 +77,7 @@ def end_share(session: Session, token: str) -> None:
 
 
 def answer(session: Session, owner_email: str, verb: str) -> None:
-    """Accept, decline, block or unblock what somebody shares. Raises: ShareUnknown if nothing of theirs waits."""
+    """Accept, decline, block or unblock someone's shares. Raises: ShareUnknown if none are pending."""
     request = pb.AnswerSharesRequest(session_token=session.token, owner_email=owner_email, answer=verb)
     session.call(session.gateway.sharing.AnswerShares, request)
 

@@ -1,4 +1,4 @@
-"""Ask how much storage an account has, and what fills it."""
+"""Query an account's storage quota and usage."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Connect to gateways, and remember which of them use TLS and which authorities to trust for them.
+"""Connect to gateways, and remember which ones use TLS and which certificate authorities (CAs) to trust for each.
 
 <config folder>/cloudgrpc/
-  gateways.json       gateway address -> authorities to trust, as PEM; "" for those that this system trusts
-  gateways.lock       locked while gateways.json is changed
+  gateways.json       gateway address -> CAs to trust, as PEM; "" for the system's trusted CAs
+  gateways.lock       locked while gateways.json is being updated
 """
 
 from __future__ import annotations
@@ -24,26 +24,29 @@ from cloudgrpc.text import text_files
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
-# The cluster's authority has this path in the data folder of a gateway or a node.
+# The path of the cluster's CA certificate within the data folder of a gateway or node.
 OWN_CA = Path("certs", "ca.crt")
 
 
 class KnownGateways:
-    """The gateways that a client has reached with TLS. A client never connects to them in plaintext again."""
+    """Gateways that this client has reached over TLS, and will never connect to in plaintext again."""
 
     def __init__(self, folder: Path) -> None:
         self.file = folder / "gateways.json"
         self._folder = folder
 
     def roots(self, address: str) -> str | None:
-        """Return the authorities to trust for a gateway, or None if it is not known to use TLS.
+        """Return the CA certificates to trust for a gateway, or None if it isn't known to use TLS.
 
-        Raises: LocalFile if the file exists but cannot be read. Ignoring it could lead to a plaintext connection.
+        Raises: LocalFile if the file exists but can't be read. Ignoring that could lead to a plaintext connection.
         """
         return self._read().get(_key(address))
 
     def entry_for(self, address: str) -> str:
-        """Return the entry that applies to `address`. A gateway keeps its TLS in any list, and alone."""
+        """Return the saved entry that applies to `address`.
+
+        A gateway that is known to use TLS keeps using it, whether it's given on its own or in any list of addresses.
+        """
         known = self._read()
         named = set(rpc.addresses(_key(address)))
         if _key(address) in known:
@@ -60,7 +63,7 @@ class KnownGateways:
         return list(self._read())
 
     def _set(self, address: str, roots: str | None) -> None:
-        """Save a gateway's trusted authorities as PEM, or "" for the system's. None forgets the gateway."""
+        """Save a gateway's trusted CAs as PEM. Pass "" for the system's CAs, or None to forget the gateway."""
         if self._read().get(_key(address)) == roots:
             return
         try:
@@ -85,21 +88,21 @@ class KnownGateways:
 
 
 def connect(config: Config, address: str, *, wants_system: bool = False, remembers: bool = True) -> Gateway:
-    """Connect to the gateway at `address`. Use TLS if one of these is true:
+    """Connect to the gateway at `address`, using TLS if any of the following is true:
 
     - The settings (--ca, --tls) ask for it.
-    - This client has reached the gateway with TLS before.
-    - It is the gateway of the local data folder, which contains certificates.
+    - This client has reached the gateway over TLS before.
+    - The gateway belongs to the local data folder, and that folder contains certificates.
 
-    The authorities are remembered after the first successful call. `remembers`: False for a caller that only checks.
-    `wants_system`: the user gave --tls, so trust the authorities that this system trusts.
+    The CAs are saved after the first successful request. Callers that are only checking the connection can pass False
+    for `remembers`. `wants_system` means that the user passed --tls, so the system's CAs are trusted.
 
-    Raises: SettingsWrong, LocalFile; PlaintextCall if a plaintext connection to another machine is not allowed.
+    Raises: SettingsWrong, LocalFile; PlaintextCall if a plaintext connection to another machine isn't allowed.
     """
     known = KnownGateways(config_folder())
     roots = _chosen_authorities(config, wants_system=wants_system)
     if roots is None and address == config.gateway_address:
-        # The local authorities are preferred to remembered ones, which may be outdated.
+        # Prefer the local CAs to the saved ones, which may be out of date.
         roots = _local_authorities(config, address)
     is_remembered = roots is None
     entry = known.entry_for(address) if is_remembered else address
@@ -117,7 +120,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
         try:
             known.remember(address, used)
         except LocalFile as error:
-            # This is only a warning, because the call itself has succeeded.
+            # Only warn, because the request itself succeeded.
             print(f"Couldn't record that {address} uses TLS: {error}", file=sys.stderr)  # noqa: T201
 
     return Gateway(
@@ -126,16 +129,16 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
 
 
 def _chosen_authorities(config: Config, *, wants_system: bool) -> str | None:
-    """Return the authorities that --ca or --tls chooses, or None without these flags."""
+    """Return the CA certificates selected by --ca or --tls, or None if neither flag was given."""
     if wants_system:
         return ""
     return _authorities(Path(config.tls.ca_file).expanduser()) if config.tls.ca_file else None
 
 
 def _local_authorities(config: Config, address: str) -> str | None:
-    """Return the authorities in the local data folder, if they apply to this gateway.
+    """Return the CA certificates in the local data folder, if they apply to this gateway.
 
-    Return None if the gateway is on another machine, or has no certificates in this folder.
+    Return None if the gateway is on another machine or has no certificates in this folder.
     """
     is_here = address == config.gateway_address or rpc.are_loopback(address)
     path = config.data_folder / OWN_CA
@@ -144,7 +147,7 @@ def _local_authorities(config: Config, address: str) -> str | None:
 
 def _authorities(path: Path) -> str:
     try:
-        # Comments in the file may contain letters outside ASCII.
+        # Comments in the file may contain non-ASCII characters.
         pem = text_files.read(path).encode("ascii", "ignore").decode()
     except ValueError as error:
         raise SettingsWrong(faults=f"{path}: doesn't contain a PEM certificate") from error

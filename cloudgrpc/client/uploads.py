@@ -18,14 +18,20 @@ PAGE = 100
 
 
 def unfinished_uploads(session: Session, *, whole_drive: bool = False) -> Iterator[pb.UploadStatus]:
-    """Yield the person's unfinished uploads. `whole_drive`: also all that hold their quota."""
+    """Yield the user's unfinished uploads.
+
+    With `whole_drive`, also include all other uploads that count against the user's quota.
+    """
     request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE, whole_drive=whole_drive)
     for page in paging.pages(session, session.gateway.uploads.ListUploads, request):
         yield from page.uploads
 
 
 def with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:
-    """Return the unfinished uploads, each with the path of its folder, or None if that is gone or no longer shared."""
+    """Return the unfinished uploads, each with its folder's path.
+
+    The path is None if the folder has been deleted or is no longer shared.
+    """
     uploads = list(unfinished_uploads(session, whole_drive=True))
     paths = {folder_id: _path_of(session, folder_id) for folder_id in {one.parent_folder_id for one in uploads}}
     return [(upload, paths[upload.parent_folder_id]) for upload in uploads]

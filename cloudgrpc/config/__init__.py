@@ -1,4 +1,4 @@
-"""The settings: their definitions, the rules between them, and their sources."""
+"""Settings: definitions, validation rules and loading."""
 
 from cloudgrpc.config.loading import FAMILIAR, PREFIX, SECRET_KEYS, Key, Raw, load, sections
 from cloudgrpc.config.rules import SITE_RULES, site_faults, tier_faults

@@ -1,7 +1,8 @@
-"""Read .env with the syntax of python-dotenv, and report each setting that this syntax would skip or cut silently.
+"""Parse .env with python-dotenv's syntax, and report settings it would silently skip or truncate.
 
-A value is never changed to what its author probably meant, because a running drive may depend on the present reading
-of a key. Lines of other programs, which may share the file, are not judged. No fault quotes a value.
+Values are never corrected to what the author probably meant, because a running server may depend on how a key is
+currently parsed. Other programs may share the file, so their lines aren't validated. Error messages never include a
+value.
 """
 
 from __future__ import annotations
@@ -23,31 +24,31 @@ _VARIABLE = re.compile(r"\$\{(?P<name>[^}:]*)(?::-(?P<default>[^}]*))?\}")
 _USUAL_NAME = re.compile(r"[A-Z][A-Z0-9_]*")
 _QUOTES = ("'", '"')
 
-# People switch a line off with the comments of other formats. That works, because such a line is skipped.
+# People comment out lines using the syntax of other formats. This works because the parser skips those lines.
 _COMMENT = re.compile(r"\s*(;|//|(?i:rem)\s)")
 
 
 @dataclass(frozen=True)
 class Names:
-    """The names of the variables that are settings."""
+    """The variable names that belong to CloudGrpc's settings."""
 
-    # This finds the name of any setting in a line.
+    # Matches any setting name within a line.
     pattern: re.Pattern[str]
     secrets: Container[str]
-    # These settings are texts for people, which may contain a number such as "#1".
+    # Free-text settings, which may contain a number such as "#1".
     texts: Container[str]
 
 
 def parse(text: str, environment: Mapping[str, str], names: Names) -> tuple[dict[str, str], list[str]]:
-    """Return the variables of the text, and its faults, each of which begins with the number of its line.
+    """Return the variables defined in `text` and a list of errors, each prefixed with its line number.
 
-    `environment` supplies `${NAME}`.
+    `environment` provides the values for `${NAME}`.
     """
     values: dict[str, str] = {}
     faults = []
     for binding in parse_stream(io.StringIO(text)):
         known = {**environment, **values}
-        # In Docker's files, a name without a value passes on the variable of the environment.
+        # In Docker env files, a name without a value passes that variable through from the environment.
         if binding.key and binding.value is None and binding.key in environment:
             continue
         fault = _skipped(binding, names.pattern)
@@ -61,7 +62,7 @@ def parse(text: str, environment: Mapping[str, str], names: Names) -> tuple[dict
 
 
 def line(name: str, value: str) -> str:
-    """Return an assignment from which both systemd and python-dotenv read exactly this value."""
+    """Format an assignment so that both systemd and python-dotenv read back exactly `value`."""
     if value == value.strip() and not re.search(r"""[#'"\\\n]""", value):
         return f"{name}={value}"
     escaped = value.replace("\\", "\\\\").replace('"', '\\"')
@@ -69,7 +70,7 @@ def line(name: str, value: str) -> str:
 
 
 def _line_number(binding: Binding) -> int:
-    """Return the line on which a binding begins. The parser counts the empty lines before it as its part."""
+    """Return the binding's first line number, skipping the leading blank lines the parser includes in it."""
     typed = binding.original.string
     return binding.original.line + typed.removesuffix(typed.lstrip()).count("\n")
 
@@ -79,7 +80,7 @@ def _typed_value(binding: Binding) -> str:
 
 
 def _skipped(binding: Binding, setting_name: re.Pattern[str]) -> str:
-    """Return why a setting in the binding's lines would have no effect, or "" if there is no such setting."""
+    """Return an error message if a setting in the binding's lines would be ignored, otherwise ""."""
     visible = "".join(letter for letter in binding.original.string if unicodedata.category(letter) != "Cf")
     lines = ["" if _COMMENT.match(typed) else typed for typed in visible.strip().split("\n")]
     first, *swallowed = (setting_name.search(re.split("[=#]", typed)[0]) for typed in lines)
@@ -98,7 +99,7 @@ def _skipped(binding: Binding, setting_name: re.Pattern[str]) -> str:
 
 
 def _cut(binding: Binding, names: Names) -> str:
-    """Return how a comment or an escape takes away what looks like a part of the value, or ""."""
+    """Return an error message if a comment or escape sequence would swallow part of the value, or ""."""
     typed = _typed_value(binding)
     is_secret = binding.key in names.secrets
     if typed.lstrip().startswith('"'):
@@ -112,7 +113,7 @@ def _cut(binding: Binding, names: Names) -> str:
     elif not typed.lstrip().startswith("'"):
         comment = re.search(r"\s#(.?)", typed)
         first_letter = comment[1].strip() if comment else ""
-        # A value that is cut away entirely may be a colour.
+        # If the comment swallows the whole value, the value may have been a hex colour.
         is_number = first_letter.isdigit() and (binding.key in names.texts or not binding.value)
         if is_number or (is_secret and first_letter):
             return (
@@ -123,7 +124,7 @@ def _cut(binding: Binding, names: Names) -> str:
 
 
 def _unset(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
-    """Return a fault if `${…}` would vanish, unless it looks like an optional variable."""
+    """Return an error message if an undefined `${...}` would be dropped, unless it looks optional."""
     for found in _VARIABLE.finditer(binding.value or ""):
         if found["name"] in known or found["default"] is not None:
             continue

@@ -1,6 +1,6 @@
 """Load the settings from config.toml, .env, the environment and command-line flags.
 
-A later source overrides an earlier one. All faults are reported at once, each with its source.
+Later sources override earlier ones. All errors are reported together, each with its source.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from cloudgrpc.text.reasons import as_lines, setting_fault
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-# Secrets that can be replaced while the program runs. Their file is read again when it changes. It may have several
-# lines, one for each accepted secret.
+# Secrets that can be rotated without a restart. The secret's file is reloaded when it changes, and may list several
+# accepted secrets, one per line.
 ROTATED = frozenset({("cluster", "secret"), ("encryption", "master_key")})
 
-# Secrets that can also be read from a file. Its path is the setting with "_file" added to the name.
+# Secrets that can also be read from a file. To give the path, add "_file" to the setting's name.
 SECRET_KEYS = frozenset(
     {
         ("gateway", "digest_key"),
@@ -49,7 +49,7 @@ SECRET_KEYS = frozenset(
     }
 )
 
-# Environment variables with established names, and the settings that they set.
+# Environment variables with established names, mapped to their settings.
 FAMILIAR = {
     "DB_HOST": ("database", "host"),
     "DB_PORT": ("database", "port"),
@@ -69,18 +69,18 @@ FAMILIAR = {
 }
 PREFIX = "CLOUDGRPC_"
 
-# These variables have the prefix of settings, but are none. cli.py reads them.
+# Variables that use the settings prefix but aren't settings. Read by cli.py.
 OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})
 
-# client/access_key.py reads these variables.
+# Read by client/access_key.py.
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})
 
-# The modules in client/ read these variables.
+# Read by the modules in client/.
 CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DEDUPLICATE", "CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})
 
 Key = tuple[str, str]
 
-# This maps the section and the key of a setting to its source and its value.
+# Maps a setting's (section, key) to its (source, value).
 Raw = dict[Key, tuple[str, object]]
 
 
@@ -95,17 +95,18 @@ def load(
 ) -> Config:
     """Read all sources and return the effective settings.
 
-    `path`: the TOML file, which must exist. None: use `config.toml` in `folder`, if it exists.
+    `path`: the TOML file, which must exist. If None, `config.toml` in `folder` is used if it exists.
 
-    `environment`: None for the environment of this process. `flags`: settings from the command line.
+    `environment`: defaults to this process's environment. `flags`: settings from the command line.
 
-    `folder`: contains `config.toml` and `.env`; None for the working folder.
+    `folder`: the folder containing `config.toml` and `.env`. Defaults to the working directory.
 
-    `tolerated`: a list to which faults are added instead of raising them. A faulty setting then has its default.
+    `tolerated`: if provided, errors are appended to this list instead of being raised, and invalid settings fall back
+    to their defaults.
 
-    `given`: a set to which every key is added that a source sets, even to its default.
+    `given`: if provided, every key that a source sets is added to this set, even if it's set to its default value.
 
-    Raises: SettingsWrong with all faults, one per line.
+    Raises: SettingsWrong with all errors, one per line.
     """
     folder = folder or Path.cwd()
     variables = os.environ if environment is None else environment
@@ -141,10 +142,10 @@ def _is_known(section: str, key: str) -> bool:
 
 
 def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
-    """Return the file's values by section and key, each with its origin for messages.
+    """Return the TOML file's values by section and key, each with its source for error messages.
 
-    Problems are added to `faults` instead of raised, so that all are reported together. A missing file is a problem
-    only if it is `required`.
+    Errors are appended to `faults` instead of being raised, so they can all be reported together. A missing file is
+    only an error if it's `required`.
     """
     try:
         tables = _parse_toml(text_files.read(path))
@@ -169,7 +170,11 @@ def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
 
 
 def _parse_toml(text: str) -> dict[str, Any]:
-    """Parse TOML. Raises: ValueError, which names a pasted character that only looks like a space or a quote."""
+    """Parse TOML, with clearer messages for common mistakes.
+
+    Raises: ValueError. If the cause is a pasted character that only looks like a space or a quote, the message names
+    it.
+    """
     import tomllib
 
     try:
@@ -192,14 +197,15 @@ def _from_dotenv(path: Path, environment: Mapping[str, str], faults: list[str]) 
     try:
         text = text_files.read(path)
     except (FileNotFoundError, IsADirectoryError):
-        # The path can be a folder, because some people call their virtual environment .env.
+        # The path may be a folder, because some people name their virtual environment .env.
         return {}
     except (OSError, ValueError) as error:
         faults.append(f"{path}: {error}")
         return {}
     from cloudgrpc.config import env_file
 
-    # A name in small letters is a mistyped setting only if it continues with a section. Others are free for `${…}`.
+    # A lowercase name only counts as a mistyped setting if a section name follows the prefix. Other names are free for
+    # use in `${...}`.
     section_names = "|".join(sections())
     pattern = re.compile(rf"\b(?:{PREFIX}\w+|(?i:{PREFIX}(?:{section_names})_)\w+|{'|'.join(FAMILIAR)})\b")
     secrets = {f"{PREFIX}{section}_{key}".upper() for section, key in SECRET_KEYS}
@@ -218,7 +224,7 @@ def _from_environment(variables: Mapping[str, str], source: str, faults: list[st
         if name in FAMILIAR:
             raw[FAMILIAR[name]] = (f"{source}: {name}", value)
         elif name in KEY_VARIABLES:
-            # Silently ignoring the key would run the command with the wider rights of a session.
+            # Silently ignoring the key would run the command with a session's broader permissions.
             if source == ".env":
                 faults.append(
                     f"{source}: {name}: can only be set as an environment variable; export it instead, or use "
@@ -237,7 +243,7 @@ def _from_environment(variables: Mapping[str, str], source: str, faults: list[st
 
 
 def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
-    """Replace each setting whose name ends with `_file` by the plain setting, with the file's content as its value."""
+    """Replace each secret's `_file` setting with the plain setting, using the file's contents as its value."""
     resolved: Raw = {}
     for (section, key), (source, value) in raw.items():
         plain = key.removesuffix("_file")
@@ -264,24 +270,24 @@ def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
 
 
 def _build(raw: Raw, faults: list[str]) -> Config:
-    """Build the settings one by one, because converting a whole section at once would report only its first fault."""
+    """Build the config one setting at a time, since converting a whole section reports only its first error."""
     built: dict[str, Any] = {}
     given = {section for section, _ in raw}
     for section, kind in sections().items():
-        # Evaluating the types of all sections would add 10 ms to every start.
+        # Evaluating the type hints of every section would add 10 ms to startup.
         if section not in given:
             continue
         values = {}
         for key, hint in _keys(section).items():
             if (section, key) in raw:
                 source, value = raw[section, key]
-                # The texts of the site are often pasted from a word processor.
+                # Site text is often pasted from a word processor.
                 if section == "site" and isinstance(value, str):
                     value = letters.plain_text(value)
                 try:
                     values[key] = _convert(value, hint)
                 except msgspec.DecodeError as error:
-                    # The type or the value is wrong, or a list is not valid JSON.
+                    # Wrong type, invalid value, or a list that isn't valid JSON.
                     from cloudgrpc.config import refusals
 
                     faults.append(setting_fault(source, refusals.explain(error, hint)))
@@ -292,10 +298,11 @@ def _build(raw: Raw, faults: list[str]) -> Config:
 
 
 def _convert(value: object, hint: Any) -> Any:
-    """Convert a value to the type of its setting.
+    """Convert a value to its setting's type.
 
-    A string, for example from the environment, may also be a number, a boolean or a list in JSON.
-    Raises: msgspec.DecodeError, and ValueError for a number with two readings.
+    Strings, such as those from the environment, are also parsed as numbers, booleans or JSON lists.
+
+    Raises: msgspec.DecodeError, or ValueError for an ambiguous number.
     """
     if hint == tuple[Tier, ...]:
         tiers = msgspec.json.decode(value) if isinstance(value, str) else value
@@ -311,7 +318,7 @@ def _convert(value: object, hint: Any) -> Any:
 
 
 def _with_released_price(tier: object) -> object:
-    """Rename a tier's key `price` to `price_xaf`. A tier that has both keeps them, and is refused."""
+    """Rename a tier's `price` key to `price_xaf`. A tier with both is left unchanged, and rejected later."""
     if not isinstance(tier, dict) or "price_xaf" in tier:
         return tier
     return {"price_xaf" if key == "price" else key: value for key, value in tier.items()}

@@ -1,4 +1,4 @@
-"""Say in an operator's words what a setting accepts. msgspec's own messages show regular expressions and types."""
+"""Describe a setting's valid values for admins. msgspec's own messages show regular expressions and types."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from cloudgrpc.languages import Message
 
 
 def explain(error: Exception, hint: Any) -> str:
-    """Return the rule of the type `hint` that msgspec has found broken. It never quotes the value.
+    """Describe the constraint of type `hint` that failed msgspec's validation, without quoting the value.
 
-    msgspec's message ends with the path of a wrong part, such as `$[0].days`, and the rule is then that of the part.
+    If msgspec's message ends with the path of a nested value, such as `$[0].days`, that value's constraint is described
+    instead.
     """
-    # `setup` asks for such addresses, and explains a refusal in the operator's language.
+    # `setup` prompts for URLs and shows this error in the admin's language, so it must be translatable.
     if hint == Url:
         return Message("must be a URL starting with https:// or http://")
     kind = inspect.type_info(hint)

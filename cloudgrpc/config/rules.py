@@ -1,4 +1,4 @@
-"""Check what the types of the settings cannot express, such as rules between several keys."""
+"""Validate constraints that the settings' types can't express, such as rules involving several keys."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SITE_RULES = {
 
 
 def broken_rules(config: Config) -> list[str]:
-    """Return what is wrong with the settings, each as "[section] key: reason"."""
+    """Return all validation errors in the settings, each formatted as "[section] key: reason"."""
     cluster = config.cluster
     upkeep = config.upkeep
     drive = config.drive
@@ -82,7 +82,7 @@ def broken_rules(config: Config) -> list[str]:
             _is_address(config.node.address) and re.fullmatch(r"[A-Za-z0-9.:\[\]-]{0,255}", config.node.address),
             "[node] address: must be HOST:PORT",
         ),
-        # Root writes these two into a unit during an upgrade.
+        # These two values are written into a systemd unit as root during an upgrade.
         (_is_address(cluster.listen) and is_one_line(cluster.listen), "[cluster] listen: must be HOST:PORT"),
         (
             is_one_line(config.gateway.host),
@@ -131,7 +131,7 @@ def broken_rules(config: Config) -> list[str]:
 
 
 def tier_faults(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
-    """Return what is wrong with these tiers, each as a key and a reason."""
+    """Return the tiers' validation errors as (key, reason) pairs."""
     words = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
     rules = [
         (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers", "must each have a unique tier_id"),
@@ -141,7 +141,7 @@ def tier_faults(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
 
 
 def site_faults(site: Site) -> list[tuple[str, str]]:
-    """Return what is wrong with these settings, each as a key and a reason."""
+    """Return the site settings' validation errors as (key, reason) pairs."""
     are_domains = all(
         re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one)
         for one in (*site.domains, *site.blocked_domains)
@@ -196,7 +196,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
 
 
 def _is_address(text: str) -> bool:
-    """Return whether the text is HOST:PORT. Also accept an empty text, which means the default."""
+    """Return whether `text` is HOST:PORT or empty (which means the default)."""
     host, _, port = text.rpartition(":")
     return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
 
@@ -207,13 +207,13 @@ def _is_other_url(url: str) -> bool:
 
 
 def _are_hosts_distinct(*urls: str) -> bool:
-    """Return whether the URLs differ in more than scheme and port, which cookies and HSTS do not keep apart."""
+    """Return whether the URLs have distinct hostnames, since cookies and HSTS ignore scheme and port."""
     hosts = {re.sub(r"^https?://|(:[0-9]+)?/?$", "", url.lower()) for url in urls}
     return len(hosts) == len(urls)
 
 
 def _is_contact(text: str) -> bool:
-    """Return whether the text is empty, an e-mail address, or an HTTPS address in printable ASCII."""
+    """Return whether `text` is empty, an email address, or an HTTPS URL in printable ASCII."""
     return bool(re.fullmatch(rf"(?a)(https://\w[!-~]*|{EMAIL})?", text))
 
 
@@ -222,5 +222,5 @@ def _is_server(host: str, port: int) -> bool:
 
 
 def _strong(secret: str) -> bool:
-    """Return whether the secret is long enough. Also accept an empty one, because a secret is then generated."""
+    """Return whether the secret is long enough, or empty (in which case one is generated)."""
     return not secret or len(secret) >= 16

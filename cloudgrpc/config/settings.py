@@ -1,4 +1,4 @@
-"""Define every setting with its default. config.toml explains them to users, and a test checks that both agree."""
+"""Define every setting and its default. config.toml documents them, and a test keeps the two in sync."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ Days = Annotated[float, Meta(gt=0, le=100 * 365)]
 Text = Annotated[str, Meta(min_length=1, max_length=4096)]
 Texts = tuple[str, ...]
 
-# The description of a pattern completes the refusal "must be …". A plain choice of words needs none.
+# A pattern's description completes the error message "must be ...". Patterns that just list choices don't need one.
 Url = Annotated[str, Meta(pattern=r"^(https?://\S+)?$", description="a URL starting with https:// or http://")]
 Header = Annotated[str, Meta(pattern=r"^([\w-]+:[ -~]+)?$", description='a header such as "Authorization: Bearer abc"')]
 Host = Annotated[
@@ -46,13 +46,13 @@ Pause = Annotated[float, Meta(gt=0, le=86400)]  # seconds
 MIB = 1 << 20
 GIB = 1 << 30
 
-# Releases up to 0.4.0 sold only in Cameroon, so whatever names no country or currency has these.
+# Releases up to 0.4.0 only sold storage in Cameroon, so these apply wherever no country or currency is specified.
 DEFAULT_COUNTRY = "CM"
 DEFAULT_CURRENCY = "XAF"
 
 
 def is_home_url(url: str) -> bool:
-    """Return whether a URL is plain HTTP to another machine, by an address or name that the internet cannot reach."""
+    """Return whether `url` is plain HTTP to another machine, at an address or name the internet can't reach."""
     found = re.fullmatch(r"http://\[?([^/\[\]]+?)\]?(:[0-9]+)?/?", url.lower())
     if found is None or is_this_machine(found[1]):
         return False
@@ -71,13 +71,13 @@ def is_this_machine(host: str) -> bool:
 
 
 class Data(Struct, frozen=True, forbid_unknown_fields=True):
-    """The data folder of this machine."""
+    """This machine's data folder."""
 
     folder: Text = "cloudgrpc-data"
 
 
 class Gateway(Struct, frozen=True, forbid_unknown_fields=True):
-    """The address of the gateway, and how it identifies its callers."""
+    """The gateway's address, and how it identifies clients."""
 
     host: Text = "127.0.0.1"
     port: Port = 50051
@@ -88,11 +88,14 @@ class Gateway(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def hosts(self) -> list[str]:
-        """Where this machine's proxy reaches each of its gateways."""
+        """The addresses this machine's proxy uses to reach each gateway process."""
         return [f"127.0.0.{number}" for number in range(1, self.processes + 1)]
 
     def own_host(self, host: str) -> str:
-        """Return where this gateway listens for a host of the settings. Further ones use the same ports elsewhere."""
+        """Return the address this gateway process listens on, given the configured `host`.
+
+        Additional processes use the same ports on other loopback addresses.
+        """
         return host if self.number == 1 else self.hosts[self.number - 1]
 
 
@@ -115,7 +118,7 @@ class Database(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def servers(self) -> list[tuple[str, int]]:
-        """The host and port of each server that `host` lists."""
+        """The host and port of each database server listed in `host`."""
         servers = []
         for entry in map(str.strip, self.host.split(",")):
             with_port = re.fullmatch(r"(\[.+\]|[^:/]+):([0-9]{1,9})", entry)
@@ -157,7 +160,7 @@ class Encryption(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Tls(Struct, frozen=True, forbid_unknown_fields=True):
-    """The gateway's certificate for clients, and the lifetime of the certificates that the cluster issues."""
+    """The gateway's client-facing certificate, and the lifetime of certificates issued by the cluster."""
 
     certificate_file: str = ""
     key_file: str = ""
@@ -166,7 +169,7 @@ class Tls(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Node(Struct, frozen=True, forbid_unknown_fields=True):
-    """The disk, zone and ports of a storage node."""
+    """A storage node's disk, zone and ports."""
 
     gateways: str = ""
     address: str = ""
@@ -192,7 +195,7 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Store(Struct, frozen=True, forbid_unknown_fields=True):
-    """How a node with --store reaches its object store."""
+    """How a node started with --store connects to its object store."""
 
     endpoint: str = ""
     region: str = ""
@@ -205,7 +208,7 @@ class Store(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Drive(Struct, frozen=True, forbid_unknown_fields=True):
-    """Quotas, transfer timeouts, and the retention of versions and trash."""
+    """Quotas, transfer timeouts, and how long previous versions and trash are kept."""
 
     shared_space: bool = False
     new_account_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 1024
@@ -220,7 +223,7 @@ class Drive(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Mail(Struct, frozen=True, forbid_unknown_fields=True):
-    """The SMTP server that sends sign-in codes and notices."""
+    """The SMTP server used to send sign-in codes and notifications."""
 
     host: Text = "smtp.gmail.com"
     port: Port = 465
@@ -235,24 +238,30 @@ class Mail(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def is_on(self) -> bool:
-        """Whether mail is sent: with a user, or through a relay that needs none."""
+        """Whether email is configured, either with a username or through a relay that doesn't need one."""
         return bool(self.user or (self.sender and self.host != Mail().host))
 
     @property
     def smtp_password(self) -> str:
-        """The password to send. Google shows app passwords in four groups, often copied with non-breaking spaces."""
+        """The password to send to the SMTP server.
+
+        Google displays app passwords in four groups, so they're often copied with non-breaking spaces.
+        """
         groups = self.password.split()
         is_pasted_app_password = not self.password.isascii() and len("".join(groups)) == GMAIL_APP_PASSWORD_LENGTH
         return "".join(groups) if is_pasted_app_password else self.password
 
     @property
     def gives_codes(self) -> bool:
-        """Whether people can get a code, by mail or from the gateway's output. Otherwise an operator gives links."""
+        """Whether users can get sign-in codes, either by email or from the gateway's output.
+
+        If not, an admin has to give them sign-in links.
+        """
         return self.is_on or self.print_codes
 
 
 class Sms(Struct, frozen=True, forbid_unknown_fields=True):
-    """The HTTP request that sends an SMS; without a URL none is sent."""
+    """The HTTP request used to send an SMS. SMS is disabled if no URL is set."""
 
     url: Url = ""
     body: str = ""
@@ -265,7 +274,7 @@ class Sms(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Tier(Struct, frozen=True, forbid_unknown_fields=True):
-    """A storage tier for sale. Changing it does not change what was already sold."""
+    """A storage tier for sale. Changing a tier doesn't affect existing purchases."""
 
     tier_id: Annotated[
         str,
@@ -276,15 +285,15 @@ class Tier(Struct, frozen=True, forbid_unknown_fields=True):
     ]
     name: Annotated[str, Meta(min_length=1, max_length=40)]
     storage_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)]
-    # The price is in whole units of the site's currency, which was always XAF when this field was named.
+    # The price in whole units of the site's currency. The name dates from when that was always XAF.
     price_xaf: Annotated[int, Meta(ge=1, le=100_000_000)]
     description: Annotated[str, Meta(max_length=200)] = ""
-    # The purchase lasts this many days. With 0 it lasts forever.
+    # How many days a purchase lasts. 0 means it never expires.
     days: Annotated[int, Meta(ge=0, le=3660)] = 0
 
 
 class Payments(Struct, frozen=True, forbid_unknown_fields=True):
-    """Storage tiers, the phone prefixes of the mobile operators, and how often payments are checked."""
+    """Storage tiers, the mobile networks' phone prefixes, and how often payments are checked."""
 
     tiers: tuple[Tier, ...] = (
         Tier("starter", "Starter", 250, 500, "Everyday documents"),
@@ -300,7 +309,7 @@ class Payments(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Campay(Struct, frozen=True, forbid_unknown_fields=True):
-    """The Campay account that collects payments; without a username Campay is not offered."""
+    """The Campay account that collects payments. Campay is disabled if no username is set."""
 
     base_url: Annotated[
         str,
@@ -318,13 +327,13 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def api_url(self) -> str:
-        """The base URL without a slash at the end. If it has no path, /api is added."""
+        """The base URL without a trailing slash, with /api appended if it has no path."""
         url = self.base_url.rstrip("/")
         return url if urlsplit(url).path else f"{url}/api"
 
     @property
     def mode(self) -> str:
-        """Return "sandbox" (on this machine), "demo" or "production", by the URL, or "" if nothing can be bought."""
+        """The mode implied by the URL: "sandbox" (local), "demo" or "production"; "" if Campay isn't set up."""
         if not self.username:
             return ""
         if self.is_here:
@@ -338,7 +347,7 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def host(self) -> str:
-        """The host name in the URL, or "" if the URL is invalid."""
+        """The URL's hostname, or "" if the URL is invalid."""
         try:
             return urlsplit(self.base_url).hostname or ""
         except ValueError:
@@ -346,14 +355,14 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Http(Struct, frozen=True, forbid_unknown_fields=True):
-    """The gateway's HTTP address for Campay's webhook and for monitoring; port 0 turns it off."""
+    """The gateway's HTTP address for Campay's webhook and monitoring. Port 0 disables it."""
 
     host: Text = "127.0.0.1"
     port: Annotated[int, Meta(ge=0, le=65535)] = 0
 
 
 class Web(Struct, frozen=True, forbid_unknown_fields=True):
-    """The drive's page for browsers; port 0 turns it off."""
+    """The web app. Port 0 disables it."""
 
     host: str = ""
     port: Annotated[int, Meta(ge=0, le=65535)] = 8080
@@ -372,17 +381,17 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def is_plain_at_home(self) -> bool:
-        """Whether one of the drive's addresses is plain HTTP on a home network."""
+        """Whether any of the server's URLs uses plain HTTP on a home network."""
         return any(map(is_home_url, (self.public_url, *self.other_urls)))
 
     @property
     def zone(self) -> timezone:
-        """The time zone of customers whose own is not known."""
+        """The fallback time zone for customers whose time zone is unknown."""
         return timezone(timedelta(hours=self.utc_offset_h))
 
 
 class Apps(Struct, frozen=True, forbid_unknown_fields=True):
-    """Nextcloud's apps for computers and phones."""
+    """Support for Nextcloud's desktop and mobile apps."""
 
     enabled: bool = True
     color: Annotated[str, Meta(pattern="^#[0-9a-fA-F]{6}$", description='a colour such as "#1f4488"')] = "#1f4488"
@@ -390,7 +399,7 @@ class Apps(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Previews(Struct, frozen=True, forbid_unknown_fields=True):
-    """Thumbnails and previews of pictures, videos and PDFs."""
+    """Thumbnails and previews for images, videos and PDFs."""
 
     enabled: bool = True
     background_workers: Annotated[int, Meta(ge=0, le=32)] = 1
@@ -399,14 +408,14 @@ class Previews(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Cache(Struct, frozen=True, forbid_unknown_fields=True):
-    """The encrypted chunks that a gateway keeps on its own disk."""
+    """The cache of encrypted chunks on a gateway's local disk."""
 
     size_mb: Annotated[int, Meta(ge=0, le=1_000_000)] = 2048
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 2048
 
 
 class Links(Struct, frozen=True, forbid_unknown_fields=True):
-    """Public links, and the mails about sharing."""
+    """Public links and sharing emails."""
 
     enabled: bool = True
     default_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
@@ -420,7 +429,7 @@ class Links(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Site(Struct, frozen=True, forbid_unknown_fields=True):
-    """Whether and where the drive sells, who may create an account, and how the drive presents itself."""
+    """Whether and where the site sells storage, who can sign up, and how the site is presented."""
 
     join: Annotated[str, Meta(pattern="^(open|invitation|domain|closed)$")] = "open"
     domains: Texts = ()
@@ -442,13 +451,13 @@ class Site(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):
-    """The key that authenticates operators."""
+    """The key used to authenticate admins."""
 
     key: str = ""
 
 
 class Alerts(Struct, frozen=True, forbid_unknown_fields=True):
-    """How the operator is told about problems."""
+    """How admins are notified of problems."""
 
     emails: Texts = ()
     webhook_url: Url = ""
@@ -458,7 +467,7 @@ class Alerts(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Limits(Struct, frozen=True, forbid_unknown_fields=True):
-    """Rate limits: codes and attempts per address and peer, calls per session and peer."""
+    """Rate limits: codes and attempts per email address and IP address, requests per session and IP address."""
 
     resend_s: Seconds = 30
     codes_per_hour: Rate = 10
@@ -476,7 +485,7 @@ class Limits(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Upkeep(Struct, frozen=True, forbid_unknown_fields=True):
-    """Repair, garbage collection, scrubbing and rebalancing of the cluster, and retention times."""
+    """Cluster maintenance (repair, garbage collection, scrubbing and rebalancing) and retention periods."""
 
     round_s: Seconds = 5
     repair_delay_s: Seconds = 300
@@ -494,7 +503,7 @@ class Upkeep(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Logging(Struct, frozen=True, forbid_unknown_fields=True):
-    """The log on stderr."""
+    """Logging to stderr."""
 
     level: Annotated[str, Meta(pattern="^(debug|info|warning|error)$")] = "info"
 
@@ -536,19 +545,22 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def program_port(self) -> int:
-        """The port on which the proxy gives boxes only the program, if `[cluster] gateway_host` is set."""
+        """The proxy port that serves only the program download to remote nodes.
+
+        Used if `[cluster] gateway_host` is set.
+        """
         return self.gateway.port - 1
 
     @property
     def web_host(self) -> str:
-        """Return the address on which the gateway serves the page."""
+        """The address the gateway serves the web app on."""
         return self.web.host or self.gateway.host
 
     @property
     def cluster_place(self) -> tuple[str, int]:
-        """The host and port on which the gateway listens for nodes.
+        """The host and port the gateway listens on for nodes.
 
-        They are used only if the cluster has certificates.
+        Only used if the cluster has certificates.
         """
         if not self.cluster.listen:
             return self.gateway.host, self.gateway.port + 1
@@ -557,6 +569,6 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def own_cluster_place(self) -> tuple[str, int]:
-        """As `cluster_place`, for this one of the machine's gateways."""
+        """Like `cluster_place`, but for this particular gateway process."""
         host, port = self.cluster_place
         return host, port + self.gateway.number - 1

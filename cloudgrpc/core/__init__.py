@@ -1,1 +1,1 @@
-"""Decide and calculate without I/O. The current time and random numbers come in as arguments."""
+"""Pure logic with no I/O. The current time and random numbers are passed in as arguments."""

@@ -1,7 +1,7 @@
-"""Decide whether the cluster's time, which is that of the database, can be trusted.
+"""Decide whether the cluster's time (the database clock) can be trusted.
 
-After a jump or a long pause the time is unconfirmed. It is confirmed again when the clock returns, when an independent
-clock agrees with it, or by an operator. Times are microseconds since 1970.
+After a clock jump or a long pause, the time is marked as unconfirmed. It's confirmed again when the clock returns to
+the expected time, an independent clock agrees with it, or an admin confirms it. Times are in microseconds since 1970.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ SECOND_US = 1_000_000
 MINUTE_US = 60_000_000
 DAY_US = 1440 * MINUTE_US
 
-# Clocks agree if they differ by no more than this.
+# The maximum difference at which two clocks are considered to agree.
 TOLERANCE_US = MINUTE_US
 
-# A cluster may be switched off for this long, such as overnight, before its time needs a confirmation.
+# How long a cluster can be switched off (overnight, for example) before its time needs to be confirmed.
 PAUSE_US = DAY_US
 
 CONFIRM = "cloudgrpc admin clock --confirm"
@@ -29,18 +29,18 @@ CONFIRM = "cloudgrpc admin clock --confirm"
 
 @dataclass(frozen=True)
 class ClockState:
-    """What the gateways know about the clock."""
+    """The clock state shared by all gateways."""
 
-    # This was the time at the last check by any gateway.
+    # The time of the last check by any gateway.
     seen_at: int
-    # This is the sum of the unconfirmed jumps. It is negative if the clock went back.
+    # The sum of the unconfirmed jumps. Negative if the clock went backwards.
     ahead_us: int = 0
-    # While `ahead_us` is negative, this is the time at which the clock began to run behind.
+    # The time at which the clock started running behind. Only meaningful while `ahead_us` is negative.
     lowest_at: int = 0
-    # No stored moment is later than this, apart from those that were corrected since.
+    # An upper bound on all stored timestamps, except those that have since been corrected.
     highest_at: int = 0
     is_confirmed: bool = True
-    # This describes the last jump in words. It is "" if there never was one.
+    # A description of the last jump, or "" if there has never been one.
     finding: str = ""
 
     def checked(self, now: int) -> int:
@@ -53,17 +53,17 @@ class ClockState:
 
 @dataclass(frozen=True)
 class Reading:
-    """What one gateway reads from all clocks."""
+    """One gateway's reading of all available clocks."""
 
-    # This is the database's time.
+    # The database's time.
     now: int
-    # This much time has passed since this gateway's last check, by its monotonic clock. It is None at its start.
+    # The monotonic time elapsed since this gateway's last check, or None at startup.
     elapsed_us: int | None
-    # The gateway's own clock is so far ahead of the database's. It is 0 if they agree.
+    # How far the gateway's clock is ahead of the database's, or 0 if they agree.
     gateway_off_us: int
-    # The gateway's own clock disagreed at its last check.
+    # Whether the gateway's clock disagreed with the database's at its last check.
     was_gateway_off: bool
-    # These are the times of independent clocks, by their names.
+    # The times reported by independent clocks, keyed by clock name.
     witnesses: Mapping[str, int]
 
 
@@ -71,18 +71,18 @@ class Reading:
 class Verdict:
     state: ClockState
     jump_us: int
-    # This says what the check noticed, or is "".
+    # A description of the problem found by this check, or "".
     finding: str
-    # This says what ended a doubt at this check, or is "".
+    # A description of what confirmed the time during this check, or "".
     confirmed_by: str
 
 
 def judge(before: ClockState, reading: Reading) -> Verdict:
-    """Compare a gateway's reading of the clocks with the stored state, and return the new state.
+    """Compare a gateway's clock reading with the stored state and return the new state.
 
-    A jump of the database's clock makes the time unconfirmed, and so does a gateway's own clock that has begun to
-    disagree. The same check may confirm it again. `ahead_us` sums up the unconfirmed jumps. While the clock runs
-    behind, `lowest_at` marks where that period began, so that the times stored in it can be corrected later.
+    The time becomes unconfirmed if the database clock jumps or the gateway's clock starts to disagree with it, although
+    the same check may confirm it again. Unconfirmed jumps accumulate in `ahead_us`. While the clock is running behind,
+    `lowest_at` marks the start of that period, so that timestamps stored during it can be corrected later.
     """
     now = reading.now
     jump_us, finding = find_jump(before.seen_at, now, reading.elapsed_us)
@@ -102,11 +102,11 @@ def judge(before: ClockState, reading: Reading) -> Verdict:
 
 
 def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[int, str]:
-    """Return how far the clock jumped since the last check at `seen_at`, and a sentence about it, or 0 and "".
+    """Return the size and description of any clock jump since the last check at `seen_at`, or (0, "").
 
-    `elapsed_us` is the time since this gateway's own last check by its monotonic clock, or None at its start. Another
-    gateway may have checked since, so less than `elapsed_us` may have passed. A gap of more than a day counts as a jump
-    too, because it cannot be told from one.
+    `elapsed_us` is the monotonic time since this gateway's own last check, or None at startup. Another gateway may have
+    checked more recently, so less than `elapsed_us` may have passed since `seen_at`. A gap of more than a day also
+    counts as a jump, because the two are indistinguishable.
     """
     passed_us = now - seen_at
     if passed_us < -TOLERANCE_US:
@@ -136,20 +136,20 @@ def span_words(span_us: int) -> str:
 
 
 def _confirmation(ahead_us: int, jump_us: int, reading: Reading) -> str:
-    """Return in words what confirms the database's time, or "" if nothing does.
+    """Describe what confirms the database's time, or return "" if nothing does.
 
-    Witnesses are independent clocks, and a majority of them suffices. Without one, the gateway's own clock must agree
-    (`gateway_off_us` is 0), and the jumps must have cancelled out. `ahead_us` is the sum of all unconfirmed jumps,
-    including `jump_us`, the one of this check.
+    It's enough for a majority of the witnesses (independent clocks) to agree. Without a majority, the gateway's clock
+    must agree (`gateway_off_us` is 0) and the jumps must have cancelled out. `ahead_us` is the sum of all unconfirmed
+    jumps, including this check's `jump_us`.
     """
     agreeing = [name for name, at in reading.witnesses.items() if abs(at - reading.now) <= TOLERANCE_US]
     if 2 * len(agreeing) > len(reading.witnesses):
         return ", ".join(sorted(agreeing))
     if reading.gateway_off_us:
         return ""
-    # Without any jump, the doubt came from a gateway's own clock.
+    # If there was no jump, the time was only unconfirmed because a gateway's clock disagreed.
     if not ahead_us and not jump_us:
         return "a gateway's clock"
-    # A jump and its correction cancel out, except for the time in which no gateway ran.
+    # A jump and its correction cancel out, except for any time when no gateway was running.
     has_returned = abs(ahead_us) <= max(TOLERANCE_US, min(PAUSE_US, abs(jump_us) // 10))
     return "its return to the expected time" if has_returned else ""

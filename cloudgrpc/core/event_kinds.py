@@ -1,7 +1,7 @@
-"""The catalogue of events.
+"""The event catalogue.
 
-An event's type is its code up to a slash, and has the gravity of its first entry. Its facts are stored as its details,
-so they hold no secret, and a released fact keeps its name.
+An event's type is the part of its code before any slash, and the type's severity (`gravity`) comes from its first
+entry. An event's fields are stored as its details, so they must not contain secrets or be renamed once released.
 """
 
 from collections.abc import Iterable
@@ -22,10 +22,10 @@ from cloudgrpc.errors import (
     QuotaExceeded,
 )
 
-# One request may select this many types.
+# The maximum number of event types in one request's filter.
 MAX_TYPES = 100
 
-# The type of each event about a refused call is this prefix, followed by the error's code.
+# The type prefix for events about rejected requests. It's followed by the error code.
 REFUSAL = "refused."
 
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
@@ -49,13 +49,13 @@ class Event(Entry):
 
 
 class AccountEvent(Event):
-    """An event in the history that a customer sees."""
+    """An event that customers can see in their account history."""
 
-    # The page has shorter sentences for these events, which the console uses as well.
+    # The web app has its own shorter messages for these events, which the admin console also uses.
     shown_in = Shown.IN_ENGLISH
 
 
-# A table reads better without blank lines.
+# The catalogue is easier to scan without blank lines.
 # fmt: off
 class OfBytes(Event):
     bytes: int
@@ -81,7 +81,7 @@ class OfPayment(OfPerson, OfBytes):
     tier_name: str
     reference: str
     reason: str
-    # The buyer does not see this text.
+    # Admin-only text that the customer doesn't see.
     for_operators: str
 class OfAccess(Event):
     accounts: int
@@ -399,7 +399,7 @@ class PlanEnded(OfBytes, AccountEvent):
     code = "plan.ended"
     words = "{bytes:size} of storage expired"
 
-# The rest is only for operators. Signing in, and settings.
+# The remaining events are only visible to admins. First, sign-in and settings.
 class CodeMade(OfAddress):
     code = "code.made"
     words = "a sign-in code was created for {email}"
@@ -732,7 +732,7 @@ class CertificateEnding(OfNode):
 class AuthorityEnding(CertificateEnding):
     code = "authority.ending"
 
-# Upkeep.
+# Maintenance.
 class RepairAsked(Event):
     code = "repair.asked"
     words = "an immediate repair was requested[{now:if}, without waiting for offline nodes]"
@@ -814,9 +814,9 @@ class Refused(OfNode):
 
 
 def is_recorded(error: CloudError | type[CloudError]) -> bool:
-    """Return whether an event is recorded when a call fails with this error.
+    """Return whether an event is recorded when a request fails with this error.
 
-    That is so for failed sign-ins, missing permissions and exceeded limits, but not for an account's full quota.
+    Failed sign-ins, missing permissions and exceeded limits are recorded, but an exceeded storage quota isn't.
     """
     kind = error if isinstance(error, type) else type(error)
     return issubclass(kind, REFUSALS) and not issubclass(kind, QuotaExceeded)
@@ -827,12 +827,11 @@ KINDS |= {f"{REFUSAL}{code}": Refused for code, kind in CATALOGUE.items() if is_
 
 
 def kinds_of(types: Iterable[str]) -> frozenset[str]:
-    """Return all selected event types. A type that ends with a dot selects every type that begins with it.
+    """Expand an event type filter, such as ["link.", "node.offline"], into the set of matching types.
+
+    An item that ends with a dot matches every type with that prefix. An item that matches nothing is rejected.
 
     Raises: InvalidField.
-
-    `types` is the filter of a request for events, such as ["link.", "node.offline"]. A type that selects nothing is
-    refused.
     """
     selected = set[str]()
     for count, wanted in enumerate(types, 1):

@@ -1,14 +1,14 @@
-"""List what can be wrong with a value that a person enters.
+"""Validation messages for user input.
 
-This is a message catalogue, as `catalogue.py` describes it. Each entry serves as the `reason` of the error
-`InvalidField`. Its code lets the page show the reason in its own language.
+This is a message catalogue, as described in `catalogue.py`. Each entry is used as the `reason` of an `InvalidField`
+error, and its code lets the web app show the reason in the user's language.
 """
 
 from cloudgrpc.catalogue import Entry, Shown
 
 
 class FieldFault(Entry):
-    """A fault of one value. Its words are shown after the field's name, as in "name: must not be empty"."""
+    """A validation message for one value. It's shown after the field name, as in "name: must not be empty"."""
 
     shown_in = Shown.PAGE
 
@@ -211,6 +211,6 @@ class BadSetting(FieldFault):
         "[{setting:=time_zone}must be a time zone, such as Africa/Nairobi]",
         "[{setting:=days}must be between 0 and 3,660 days]",
     )
-    # The setting is a key of [site] or of a tier.
+    # The name of a key in [site] or in a tier.
     setting: str
     rule: str

@@ -1,15 +1,15 @@
-"""Declare the kinds of background jobs, and decide when a job is tried again: exponential backoff with a cap.
+"""Define the kinds of background jobs and their retry policy (capped exponential backoff).
 
-An attempt that does not finish its job ends in one of three ways:
+An attempt that doesn't finish its job has one of three outcomes:
 
-| outcome   | example                                 | next attempt                     | leads to giving up   |
+| outcome   | example                                 | next attempt                     | job is given up      |
 |-----------|-----------------------------------------|----------------------------------|----------------------|
 | postponed | a node is offline, so nothing was read  | after `postponement_us`          | never                |
-| failed    | a node's line broke during the download | after the backoff of its kind    | never                |
-| fault     | the gateway died, or a chunk is lost    | the same, or as the caller says  | after `max_faults`   |
+| failed    | a node disconnected during the download | after the job kind's backoff     | never                |
+| fault     | the gateway died, or a chunk is lost    | the same, or set by the caller   | after `max_faults`   |
 
-So trouble with nodes or other services never ends a job, however long it lasts, and it costs less with each attempt.
-If the attempts keep failing for days, the operator is warned.
+Problems with nodes or other services therefore never cause a job to be given up, however long they last, and the
+retries cost less and less over time. If attempts keep failing for days, the admin is warned.
 """
 
 from __future__ import annotations
@@ -24,29 +24,29 @@ HOUR_US = 60 * MINUTE_US
 MAX_DELAY_US = DAY_US
 MAX_LEASE_US = 4 * MINUTE_US
 
-# A postponed attempt costs only a few queries, so it may be repeated soon.
+# A postponed attempt only costs a few queries, so it can be retried soon.
 MIN_POSTPONEMENT_US = MINUTE_US
 MAX_POSTPONEMENT_US = 30 * MINUTE_US
 
-# For this long, a job that was given up cannot be added again, and the operator is warned of it.
+# How long a job can't be queued again after being given up. The admin sees a warning for the same period.
 GIVEN_UP_US = DAY_US
 
-# The operator is warned of a job that has failed this often and is still being tried. For the kinds that download a
-# file, that takes more than a day. The index `job_failing` has the same number.
+# The number of failed attempts after which the admin is warned about a job that's still being retried. Jobs that
+# download a file take more than a day to reach it. The `job_failing` index uses the same number.
 WARNING_ATTEMPTS = 5
 
-# The reason of a fault that left no error: the gateway or its decoder died, or took too long.
+# The reason recorded for a fault that left no error, because the gateway or its decoder died or timed out.
 CRASHED = "crashed"
-# The reason for giving up a job that is too old to be of use.
+# The reason recorded when a job is given up because it's too old to be useful.
 EXPIRED = "expired"
 
 
 @dataclass(frozen=True)
 class JobKind:
-    """The rules for the jobs of one kind.
+    """The retry policy for one kind of job.
 
-    `name` is stored. The delay after the first failed attempt is `first_delay_us`, and each further one multiplies it
-    by `growth`. With `max_faults` None, only the code that does the job gives it up.
+    `name` is stored in the database. The delay is `first_delay_us` after the first failed attempt and is multiplied by
+    `growth` after each further failure. If `max_faults` is None, only the job's own code can give up on it.
     """
 
     name: str
@@ -56,32 +56,32 @@ class JobKind:
     lease_us: int = MAX_LEASE_US
 
     def delay_us(self, failed_attempts: int) -> int:
-        """Return the time between the last of this many failed attempts and the next attempt."""
+        """Return the delay before the next attempt, given the number of failed attempts so far."""
         delay_us: int = self.first_delay_us * self.growth ** (failed_attempts - 1)
         return min(delay_us, MAX_DELAY_US)
 
     def is_exhausted(self, faults: int) -> bool:
-        """Return whether a job with this many faults is given up."""
+        """Return whether a job with this many faults should be given up."""
         return self.max_faults is not None and faults >= self.max_faults
 
 
-# Each attempt of the next three downloads the original again over somebody's home line. Their delays are 5 minutes,
-# 40 minutes, 5 hours and then a day, so no 24 hours have more than four attempts.
+# For the next three kinds, every attempt downloads the original again over someone's home connection. The delays are 5
+# minutes, 40 minutes, 5 hours and then a day, so there are at most four attempts in any 24 hours.
 PREVIEW = JobKind("preview", first_delay_us=5 * MINUTE_US, growth=8, max_faults=4)
 VIDEO_COPY = JobKind("video_copy", first_delay_us=5 * MINUTE_US, growth=8, max_faults=3)
-# This verifies a digest that a client has claimed. It is never given up, because a false claim must not stay.
+# Verifies a digest claimed by a client. It's never given up, because a false claim must not be left in place.
 DIGEST = JobKind("digest", first_delay_us=5 * MINUTE_US, growth=8)
 
 SIDE_FILE = JobKind("side_file", first_delay_us=5 * MINUTE_US, max_faults=3)
 
-# Mails and SMS are given up by their age instead, because a late one is of no use.
+# Emails and SMS messages are given up based on their age instead, because they're useless if they arrive late.
 MAIL = JobKind("mail", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
-# An attempt without an answer may still cost money.
+# An attempt may cost money even if it gets no response.
 SMS = JobKind("sms", first_delay_us=2 * HOUR_US, lease_us=MINUTE_US)
 
-# A rewind whose client has gone away.
+# Continues a rewind whose client has gone away.
 REWIND = JobKind("rewind", first_delay_us=MINUTE_US, max_faults=8, lease_us=MINUTE_US)
-# The count of what a device has deleted or overwritten. It is never given up, because only it ends the device's hold.
+# Counts what a device has deleted or overwritten. It's never given up, because nothing else releases the device's hold.
 MASS_CHANGE = JobKind("mass_change", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 
 # The rest of a large operation, see `actions.large_operations`. These are never given up, because the drive would be
@@ -90,7 +90,7 @@ CONTINUATION = JobKind("continuation", first_delay_us=MINUTE_US, lease_us=MINUTE
 COPY = JobKind("copy", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 DELETION = JobKind("deletion", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 
-# Each failed attempt of these costs a download. Mails and SMS that wait have warnings of their own.
+# The kinds for which every failed attempt costs a download. Delayed emails and SMS messages have their own warnings.
 DOWNLOADING_KINDS = (PREVIEW, VIDEO_COPY, DIGEST)
 
 KINDS = {
@@ -100,5 +100,7 @@ KINDS = {
 
 
 def postponement_us(age_us: int) -> int:
-    """Return how long a job of this age waits after a postponement. Waiting for its age doubles the age each time."""
+    """Return how long to postpone a job. Within the limits, the delay equals the job's age, so the age doubles each
+    time.
+    """
     return min(max(age_us, MIN_POSTPONEMENT_US), MAX_POSTPONEMENT_US)

@@ -19,25 +19,25 @@ _EVENTS = event_kinds.Event.entries()
 
 
 def event(kind: str, message: str) -> tuple[str, dict[str, Any]]:
-    """Return the code and the facts of a stored event, or "" and no facts if no template matches its message.
+    """Return a stored event's code and parameters, or ("", {}) if no template matches its message.
 
-    `kind` is the event's stored type, and `message` is its English sentence. The type of a refusal ends with the
-    error's code, so its sentence is not needed.
+    `kind` is the stored event type and `message` is the English sentence. The message isn't needed for a rejected
+    request, because its type ends with the error code.
     """
     if kind.startswith(event_kinds.REFUSAL):
         return event_kinds.Refused.code, {"error": kind.removeprefix(event_kinds.REFUSAL)}
-    # The code of an event is its kind, or "KIND/VARIANT".
+    # An event's code is either "KIND" or "KIND/VARIANT".
     variants = {code: template for code, template in legacy_templates.EVENTS.items() if code.partition("/")[0] == kind}
     found = _matching(message, variants, _EVENTS)
     if found is None:
         return "", {}
-    # An event has its node's ID in a column of its own.
+    # An event's node ID is stored in a separate column.
     facts = {name: fact for name, fact in found.facts.items() if name != "node_id"}
     return found.code, facts
 
 
 def failure(reason: str) -> Entry | None:
-    """Return why a payment failed, from its stored reason, which is in Campay's words or in ours."""
+    """Parse a failed payment's stored reason, which was written either by Campay or by us."""
     campay_reason = reason.removeprefix(legacy_templates.UNCONFIRMED)
     reported = reasons.reported(campay_reason)
     if not isinstance(reported, reasons.Failed):
@@ -46,10 +46,10 @@ def failure(reason: str) -> Entry | None:
 
 
 def attention(text: str) -> Entry | None:
-    """Return why a payment waits for an operator, from the stored sentence."""
+    """Parse the stored sentence that explains why a payment is waiting for an admin."""
     found = _matching(text, legacy_templates.REVIEW_REASONS, reasons.Attention.entries())
     if isinstance(found, reasons.Mismatch):
-        # The sentence of a mismatch contains another sentence, which names the difference.
+        # A mismatch message contains a nested message that describes the difference.
         difference = attention(str(found.difference))
         if isinstance(difference, reasons.Attention):
             return reasons.Mismatch(difference=difference)
@@ -62,14 +62,14 @@ def _matching(sentence: str, templates: Mapping[str, str], entries: Mapping[str,
     `templates` and `entries` are keyed by code. A template looks like "{path} was uploaded". Return None if no template
     matches.
     """
-    # The longest template is tried first, because a shorter one may match the sentence of a longer variant, too.
+    # Try the longest template first, because a shorter one might also match a longer variant's sentence.
     for code, template in sorted(templates.items(), key=lambda item: len(item[1]), reverse=True):
         match = _pattern(template).fullmatch(sentence)
         if not match:
             continue
         facts = {}
         for (name, format_name), text in zip(PLACE.findall(template), match.groups(), strict=True):
-            # A formatted fact, such as "1.5 GB", cannot be turned back into its value.
+            # A formatted parameter, such as "1.5 GB", can't be converted back to its original value.
             if text and not format_name:
                 facts[name] = text
         return entries[code](**facts)
@@ -80,7 +80,7 @@ def _matching(sentence: str, templates: Mapping[str, str], entries: Mapping[str,
 def _pattern(template: str) -> re.Pattern[str]:
     """Return a regular expression for a template, with one group for each placeholder."""
     pattern = ""
-    # Splitting yields required and optional parts in turn.
+    # The split alternates between required and optional parts.
     for index, part in enumerate(OPTIONAL_PART.split(template)):
         is_optional = index % 2 == 1
         pattern += f"(?:{_pattern_of_part(part)})?" if is_optional else _pattern_of_part(part)
@@ -88,12 +88,12 @@ def _pattern(template: str) -> re.Pattern[str]:
 
 
 def _pattern_of_part(part: str) -> str:
-    """Return a regular expression for a part of a template: its words literally, and a group for each placeholder."""
+    """Return a regular expression for part of a template: escaped text, plus a group for each placeholder."""
     pattern = ""
     position = 0
     for placeholder in PLACE.finditer(part):
         pattern += re.escape(part[position : placeholder.start()])
-        # A condition writes nothing, so its group is empty.
+        # A condition produces no text, so its group is empty.
         format_name = placeholder[2] or ""
         pattern += "()" if is_condition(format_name) else "(.+?)"
         position = placeholder.end()

@@ -1,4 +1,4 @@
-"""Limit how much of a list goes into one reply."""
+"""Limit how many list items go into one response."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from cloudgrpc.errors import InvalidField
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-# The long texts in a list, such as paths, may take this many bytes. That is half of the largest message.
+# The size limit for the long strings in a list, such as paths. It's half the maximum message size.
 PAGE_BYTES = 2 << 20
 
 
 def check_page_size(requested: int, maximum: int, default: int) -> int:
-    """Return the number of items for a page: `requested`, or `default` if that is 0. Raises: InvalidField."""
+    """Validate and return the page size, using `default` if `requested` is 0. Raises: InvalidField."""
     if not 0 <= requested <= maximum:
         raise InvalidField(field="page_size", reason=faults.NotInRange(minimum=0, maximum=maximum))
     return requested or default
 
 
 def how_many_fit(sizes: Iterable[int]) -> int:
-    """Return how many of the first items fit into one reply, at least one. `sizes` has the bytes of each item.
+    """Return how many leading items fit in one response, given the size of each item in bytes.
 
-    The first item always counts, so that paging advances even past a huge one. An empty list gives 0.
+    The first item is always included, so that pagination can get past a huge item. An empty list returns 0.
     """
     count = 0
     total = 0

@@ -1,4 +1,4 @@
-"""Convert sizes and times for people, for the protocol and for the database."""
+"""Convert sizes and times between their display, protocol and database formats."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def format_size(size: int) -> str:
 
 
 def percent(part: float, whole: float) -> str:
-    """Format a share in percent. Only nothing is 0%, and only everything is 100%."""
+    """Format a fraction as a percentage, without ever rounding a partial amount to 0% or 100%."""
     if whole <= 0 or part <= 0:
         return "0%"
     if part >= whole:
@@ -51,33 +51,33 @@ def percent(part: float, whole: float) -> str:
 
 
 def rfc3339(micros: int | None) -> str:
-    """Return a time in microseconds since 1970 as the protocol writes it, in UTC. None becomes ""."""
+    """Format microseconds since 1970 as a protocol timestamp in UTC. None becomes ""."""
     if micros is None:
         return ""
     minutes, millis = divmod(int(micros) // 1000, 60_000)
-    # Adding 100,000 yields the leading zeros, three times as fast as a format does.
+    # Adding 100,000 pads with leading zeros three times as fast as a format specifier.
     digits = str(100_000 + millis)
     return f"{_minute_text(minutes)}:{digits[1:3]}.{digits[3:]}Z"
 
 
-# The cache helps, because the files of a large folder were mostly stored within the same few minutes.
+# Caching helps because most files in a large folder were stored within the same few minutes.
 @functools.lru_cache(1024)
 def _minute_text(minutes: int) -> str:
-    # The date is computed from the epoch, because Windows cannot convert timestamps before 1970.
+    # Add to the epoch, because Windows can't convert timestamps before 1970.
     return (EPOCH + timedelta(minutes=minutes)).isoformat()[:16]
 
 
 def unix_ms(text: str) -> int:
-    """Return a time from the protocol as milliseconds since 1970. Raises: ValueError if the text is not a time."""
+    """Parse a protocol timestamp as milliseconds since 1970. Raises: ValueError if the text is invalid."""
     return round(datetime.fromisoformat(text).timestamp() * 1000)
 
 
 def micros_of(text: str, field: str) -> int:
-    """Return a time from the protocol, in any time zone, as microseconds since 1970. Raises: InvalidField."""
+    """Parse a protocol timestamp in any time zone as microseconds since 1970. Raises: InvalidField."""
     try:
         if not RFC3339.fullmatch(text):
             raise ValueError
-        # The conversion to UTC can leave the range of years that Python supports. It then raises OverflowError.
+        # Converting to UTC raises OverflowError if the result is outside the years that Python supports.
         moment = datetime.fromisoformat(text.upper()).astimezone(UTC)
     except (ValueError, OverflowError) as error:
         raise InvalidField(field=field, reason="must be a time such as 2026-12-31T18:00:00Z") from error
@@ -85,26 +85,26 @@ def micros_of(text: str, field: str) -> int:
 
 
 def to_protocol_precision(micros: int) -> int:
-    """Round a time down to milliseconds, as it comes back from a client that got it through the protocol."""
+    """Round a timestamp down to milliseconds, as a round trip through the protocol would."""
     return micros // 1000 * 1000
 
 
 def minute(micros: int) -> str:
-    """Return a time for people, to the minute in UTC."""
+    """Format a timestamp for display, to the minute, in UTC."""
     return f"{datetime.fromtimestamp(micros / 1_000_000, UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def day(micros: int) -> str:
-    """Return a date for people, in UTC."""
+    """Format a timestamp as a UTC date for display."""
     return datetime.fromtimestamp(micros / 1_000_000, UTC).date().isoformat()
 
 
-# The templates of catalogues can name these formats.
+# The formats available to catalogue templates.
 FORMATS = {"size": format_size, "day": day, "minute": minute}
 
 
 class Size(Entry):
-    """A size as the fact of an error, which the page writes in its own language."""
+    """A size used as an error parameter, so that the web app can format it in the user's language."""
 
     code = "size"
     words = "{size_bytes:size}"
@@ -114,7 +114,7 @@ class Size(Entry):
 
 
 class Count(Entry):
-    """A number as the fact of a `Phrase`, whose digits each language groups in its own way."""
+    """A number used as a `Phrase` parameter, so that each language can apply its own digit grouping."""
 
     words = "{value:number}"
     formats: ClassVar = {"number": "{:,}".format}

@@ -1,7 +1,7 @@
-"""Decode pictures, videos, PDFs and workbooks in processes that hold no secrets.
+"""Decode images, videos, PDFs and workbooks in processes that have no access to secrets.
 
     gateway (`process`)  ->  worker (`worker`)  ->  a new child for each file (`job`)  ->  ffmpeg
 
-The gateway imports only `process`, `messages` and `programs`. The worker never sees a file. It has the libraries
-loaded, so that a child starts in a millisecond.
+The gateway imports only `process`, `messages` and `programs`. The worker never sees a file. It preloads the libraries
+so that a child can start in a millisecond.
 """

@@ -1,7 +1,8 @@
-"""Take from this process, and from all that it starts, what decoding does not need.
+"""Sandbox this process and its descendants, leaving only the privileges needed for decoding.
 
-It runs as the gateway's user, so limits alone would leave it the key files and the database. On Linux, Landlock hides
-all files but programs and libraries, and a seccomp filter refuses sockets and any reach into other processes.
+The decoder runs as the gateway's user, so with resource limits alone it could still read the key files and the
+database. On Linux, Landlock hides all files except programs and libraries, and a seccomp filter blocks sockets and any
+access to other processes.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ _TRUNCATE = 1 << 14
 _NO_NEW_PRIVILEGES = 38
 _SECCOMP = 22
 _FILTER = 2
-# The numbers of refused system calls on x86-64 and ARM64. Landlock does not cover those that change a file's mode.
+# The numbers of the blocked system calls on x86-64 and ARM64. Landlock doesn't cover calls that change a file's mode.
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
 _REFUSED = {
     "socket": (41, 198),
@@ -59,7 +60,7 @@ _REFUSED = {
     "tgkill": (234, 131),
     "rt_sigqueueinfo": (129, 138),
     "rt_tgsigqueueinfo": (297, 240),
-    # With this call or the next, a process could leave the child's process group, and survive its end.
+    # setsid and setpgid would let a process leave the child's process group and survive when the group is killed.
     "setsid": (112, 157),
     "setpgid": (109, 154),
     "unshare": (272, 97),
@@ -77,15 +78,15 @@ def hides_files() -> bool:
 
 
 def memory_bytes() -> int:
-    """Return the limit of one decoder: a third of the memory of the machine or container."""
+    """Return the memory limit for one decoder, based on a third of the machine's or container's memory."""
     return min(max(usable_bytes() // 3 >> 20, MIN_MEMORY_MIB), MAX_MEMORY_MIB) << 20
 
 
 def confine(readable: Iterable[str], writable: str) -> None:
-    """Confine this process for the rest of its life: lower priority, limited memory, no core dumps, and the sandbox.
+    """Permanently confine this process: lower its priority, limit memory, disable core dumps and sandbox it.
 
-    Besides the system's programs and libraries, it may read only the paths `readable`, and write only in the folder
-    `writable`. Protections that this system lacks are skipped. Raises: OSError.
+    Apart from the system's programs and libraries, the process can only read the paths in `readable`, and can only
+    write inside the `writable` folder. Protections this system doesn't support are skipped. Raises: OSError.
     """
     os.nice(NICENESS)
     _limit(resource.RLIMIT_DATA, memory_bytes())
@@ -93,7 +94,7 @@ def confine(readable: Iterable[str], writable: str) -> None:
     if sys.platform != "linux":
         return
     with contextlib.suppress(OSError):
-        # When memory runs out, the kernel kills this process first.
+        # Make this process the OOM killer's first choice.
         Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
     _call("prctl", _NO_NEW_PRIVILEGES, 1, 0, 0, 0)
     if hides_files():
@@ -103,7 +104,7 @@ def confine(readable: Iterable[str], writable: str) -> None:
 
 
 def limit_time(cpu_s: int, *, is_urgent: bool) -> None:
-    """Limit the processor time of this process and of each that it starts."""
+    """Limit the CPU time of this process and of each process it starts."""
     _limit(resource.RLIMIT_CPU, cpu_s)
     if not is_urgent:
         os.nice(LOWEST_NICENESS)
@@ -114,7 +115,7 @@ def limit_files(size_bytes: int) -> None:
 
 
 def _limit(which: int, limit: int) -> None:
-    # The limit may be lower already, and macOS does not accept every limit.
+    # The limit may already be lower, and macOS doesn't accept every limit.
     with contextlib.suppress(ValueError):
         resource.setrlimit(which, (limit, limit))
 
@@ -127,12 +128,12 @@ def _landlock_version() -> int:
 
 
 def _hide_files(readable: Iterable[str], writable: str) -> None:
-    """Let Landlock deny all access to files, except reading and running `readable` and writing in `writable`.
+    """Use Landlock to deny all file access except reading and executing `readable` and writing to `writable`.
 
-    Paths that do not exist are skipped. Landlock refuses the right to list a folder on a plain file, so that right is
-    removed there.
+    Missing paths are skipped. Landlock rejects the directory listing right on a regular file, so that right is only
+    granted on folders.
     """
-    # These are all the rights that this version of Landlock can withhold.
+    # A bitmask of all the access rights this Landlock version can restrict.
     known = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1
     ruleset = _call("syscall", _CREATE_RULESET, struct.pack("=Q", known), 8, 0)
     rules = dict.fromkeys(readable, _EXECUTE | _READ_FILE | _READ_DIR)
@@ -149,22 +150,22 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
 
 
 def _refuse_calls(column: int, architecture: int) -> None:
-    """Install a seccomp filter that makes the system calls in _REFUSED fail, and allows all others.
+    """Install a seccomp filter that blocks the system calls in `_REFUSED` and allows all others.
 
-    `column` selects this processor's numbers in that table, and `architecture` is its AUDIT_ARCH value. The filter
-    refuses every call of another architecture, whose numbers would mean other calls. In the data that it reads, offset
-    4 holds the architecture and offset 0 the call's number.
+    `column` selects this CPU's call numbers from that table, and `architecture` is its AUDIT_ARCH value. Calls made
+    under any other architecture are all blocked, because the same numbers would mean different calls. In the filter's
+    input, the architecture is at offset 4 and the call number at offset 0.
     """
-    # These are instructions of classic BPF.
+    # Classic BPF opcodes.
     load = 0x20
     if_equal = 0x15
     if_not_below = 0x35
     answer = 0x06
-    # A refused call fails with EPERM.
+    # Blocked calls fail with EPERM.
     refuse = (answer, 0, 0, 0x50001)
     allow = (answer, 0, 0, 0x7FFF0000)
     program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
-    # The ABI x32 offers the same calls under higher numbers, so those are all refused.
+    # The x32 ABI exposes the same calls under higher numbers, so block that whole range.
     program += [(if_not_below, 0, 1, 1 << 30), refuse]
     for numbers in _REFUSED.values():
         if (number := numbers[column]) is not None:

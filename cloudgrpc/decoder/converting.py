@@ -1,7 +1,7 @@
-"""Transcode a picture to JPEG, or a video to H.264 in MP4, because every phone can show these formats.
+"""Transcode images to JPEG and videos to H.264 in MP4, since every phone can display these formats.
 
-The result carries none of the original's tags that could reveal where it was taken. This code runs in the decoder's
-confined child process.
+The output has none of the original's metadata that could reveal its location. This code runs in the decoder's sandboxed
+child process.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from cloudgrpc.decoder import rendering, sources
 if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import Conversion
 
-# A larger picture is scaled down. This is the size of an iPhone's usual photo.
+# The size of a typical iPhone photo. Larger images are scaled down.
 JPEG_PIXELS = 5712 * 4284
 
 JPEG_QUALITY = 85
@@ -32,15 +32,15 @@ AES_BLOCK_BYTES = 16
 
 
 def jpeg(source: rendering.Source) -> BinaryIO:
-    """Return a picture as JPEG. Of its tags, only the time, the orientation and the colour profile remain."""
+    """Convert an image to JPEG, keeping only the capture time, orientation and colour profile as metadata."""
     exif = _harmless_exif(source)
     colour_profile = source.image.info.get("icc_profile")
 
-    # `reduce` divides both sides by a whole number, and so the pixels by its square.
+    # `reduce` divides both sides by an integer, which divides the pixel count by its square.
     divisor = math.ceil(math.sqrt(math.prod(source.image.size) / JPEG_PIXELS))
     image = source.image.reduce(divisor).convert("RGB")
 
-    # Pillow would copy further tags from `info` into the file, and these may name the place.
+    # Pillow would copy other metadata from `info` into the file, which could reveal the location.
     image.info = {}
     result = io.BytesIO()
     image.save(result, "JPEG", quality=JPEG_QUALITY, exif=exif, icc_profile=colour_profile)
@@ -57,16 +57,17 @@ def _harmless_exif(source: rendering.Source) -> Image.Exif:
 
 
 def video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffprobe: str, ffmpeg: str) -> BinaryIO:
-    """Return a small copy of the video that arrives on `stream`. Raises: any error if it cannot be converted.
+    """Transcode the video read from `stream` into a small copy.
 
-    ffmpeg must seek in its input, so the video is first written to the scratch file `file`.
+    ffmpeg needs a seekable input, so the video is first written to the scratch file `file`. Raises: any error if the
+    video can't be converted.
     """
     head, key = _store_encrypted(stream, file, request.size_bytes)
     original = sources.probe(file, ffprobe, head, key)
 
     descriptors = [file.fileno()]
     target = "copy.mp4"
-    # Linux lets the copy be a file in memory. That is better, because the scratch folder of a container is small.
+    # On Linux, write the output to an in-memory file, because a container's scratch folder is small.
     if hasattr(os, "memfd_create"):
         memory_file = os.memfd_create("copy")
         descriptors.append(memory_file)
@@ -79,14 +80,14 @@ def video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffprobe: str, f
         status = subprocess.call(command, pass_fds=descriptors)  # noqa: S603 - no word comes from the file
         if status == 0:
             return Path(target).open("rb")
-        # A negative status means that a signal ended ffmpeg, because it had used up its time.
+        # A negative status means ffmpeg was killed by a signal after running out of time.
         if status < 0:
             break
     raise EOFError
 
 
 def _size_of_copy(original_size: tuple[int, int]) -> tuple[int, int]:
-    """Scale a size down to the pixels of a copy. Both sides become even, as the pixel format yuv420p demands."""
+    """Scale a size down to the output's pixel limit, with both sides even as yuv420p requires."""
     factor = min(1, math.sqrt(bounds.PIXELS / math.prod(original_size)))
     width, height = (max(2, round(side * factor / 2) * 2) for side in original_size)
     return width, height
@@ -95,26 +96,26 @@ def _size_of_copy(original_size: tuple[int, int]) -> tuple[int, int]:
 def _output_options(max_bytes: int, sound_track: int | None) -> list[str]:
     sound = "" if sound_track is None else f"-map 0:a:{sound_track}"
     groups = [
-        # The copy has the first video stream, one sound track if any can be decoded, and no metadata.
+        # Keep the first video stream and one audio track (if any can be decoded), and drop all metadata.
         f"-map 0:V:0 {sound} -map_metadata -1 -map_chapters -1",
         "-filter_threads 1 -threads 1",
         "-fpsmax 30 -pix_fmt yuv420p",
-        # Without B-frames and with few key frames, the index that a player must load first stays short.
+        # No B-frames and few keyframes keep the index short. Players have to load the index first.
         "-c:v libx264 -preset veryfast -profile:v main -bf 0 -g 90 -a53cc 0",
-        # A buffer of one second keeps every second near the rate, so that the copy plays on a slow line.
+        # A one-second buffer keeps every second close to the target bitrate, so the video plays on a slow connection.
         f"-crf 26 -maxrate {bounds.VIDEO_BITS_S} -bufsize {bounds.VIDEO_BITS_S}",
         f"-c:a aac -ac 2 -ar 32000 -b:a {bounds.SOUND_BITS_S}",
-        # "faststart" puts the index at the beginning, so that the copy plays while it is still loading.
+        # "faststart" puts the index first, so playback can start while the video is still loading.
         f"-chunk_duration 500000 -movflags +faststart -fs {max_bytes} -f mp4 -y",
     ]
     return " ".join(groups).split()
 
 
 def _store_encrypted(stream: BinaryIO, file: BinaryIO, size_bytes: int) -> tuple[bytes, str]:
-    """Copy a video into a file, encrypted so that the disk holds no plain content. Return its start and the key.
+    """Copy a video into `file`, encrypted so no plaintext reaches the disk. Return its first bytes and the key.
 
-    The cipher is AES-128-CBC, because ffmpeg can read that and seek in it. The key is used only once, so the
-    initialisation vector may be zero. Raises: EOFError if the stream ends early.
+    The cipher is AES-128-CBC because ffmpeg can read and seek in it. The key is only used once, so a zero
+    initialisation vector is safe. Raises: EOFError if the stream ends early.
     """
     key = secrets.token_bytes(16)
     encryptor = Cipher(algorithms.AES(key), modes.CBC(bytes(AES_BLOCK_BYTES))).encryptor()
@@ -128,7 +129,7 @@ def _store_encrypted(stream: BinaryIO, file: BinaryIO, size_bytes: int) -> tuple
             head = piece
         file.write(encryptor.update(piece))
 
-    # PKCS #7 fills the last block with bytes that each state the length of the padding.
+    # PKCS #7 padding: fill the last block with bytes whose value is the padding length.
     padding_bytes = AES_BLOCK_BYTES - size_bytes % AES_BLOCK_BYTES
     file.write(encryptor.update(bytes([padding_bytes]) * padding_bytes))
     file.flush()

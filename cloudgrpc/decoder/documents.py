@@ -1,4 +1,4 @@
-"""Extract the text of a PDF or a workbook, such as the statement of a mobile money account."""
+"""Extract the text from a PDF or workbook, such as a mobile money statement."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def extract(file: BinaryIO, request: Extraction) -> Document:
-    """Return the text of a file, or the reason why there is none. A workbook's cells are separated by tabs."""
+    """Return a file's text, or the reason it couldn't be extracted. Workbook cells are separated by tabs."""
     is_pdf = file.read(len(PDF_SIGNATURE)) == PDF_SIGNATURE
     file.seek(0)
     text = io.StringIO()
@@ -38,7 +38,7 @@ def _pages(file: BinaryIO, password: str) -> Iterator[str]:
     try:
         document = pypdfium2.PdfDocument(file)
     except pypdfium2.PdfiumError:
-        # A file that opens without a password may refuse one that was meant for another file.
+        # Try the password second: a file that doesn't need one may reject a password meant for another file.
         document = pypdfium2.PdfDocument(file, password=password)
     for page in document:
         lines = page.get_textpage().get_text_bounded().splitlines()
@@ -47,7 +47,7 @@ def _pages(file: BinaryIO, password: str) -> Iterator[str]:
 
 
 def _rows(file: BinaryIO) -> Iterator[str]:
-    """Yield a line for each row, and a form feed after each sheet, because the next one has other columns."""
+    """Yield one line per row, and a form feed after each sheet since the next sheet has different columns."""
     workbook = python_calamine.CalamineWorkbook.from_filelike(file)
     for name in workbook.sheet_names:
         for row in workbook.get_sheet_by_name(name).to_python(skip_empty_area=False):
@@ -59,6 +59,7 @@ def _rows(file: BinaryIO) -> Iterator[str]:
 
 def _cell_text(value: object) -> str:
     if isinstance(value, float):
-        # A number may be an ID, which must keep all its digits. Three decimals could be read as thousands.
+        # The number may be an ID, so keep all its digits. Avoid three decimal places, which could be misread as
+        # thousands.
         return str(int(value)) if value.is_integer() else f"{value:.4f}".removesuffix("00")
     return " ".join(str(value).split())

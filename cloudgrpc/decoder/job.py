@@ -1,4 +1,4 @@
-"""Receive one file in a confined child, and answer with its pictures, its text or its conversion."""
+"""Handle one file in a sandboxed child, and respond with its previews, its text or a converted copy."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ if TYPE_CHECKING:
 
 
 def serve(connection: socket.socket, scratch: str) -> None:
-    """Confine this child, read one request from the gateway's socket, and answer it.
+    """Sandbox this child, then read one request from the gateway's socket and respond to it.
 
-    `scratch` is the only folder in which the child may write. The file for the content is opened before the
-    confinement: in memory, or in the folder DISK for the large originals of videos. STARTED tells the gateway that it
-    is now safe to send untrusted bytes. A job that may take longer than a picture gets the lowest priority.
+    `scratch` is the only folder the child can write to. The file that receives the content is opened before sandboxing:
+    in memory, or in the folder named by `DISK` for large video originals. `STARTED` tells the gateway it's now safe to
+    send untrusted data. Jobs that are allowed more time than an image run at the lowest priority.
     """
     os.chdir(scratch)
     installed = {kind: programs.find(kind) for kind in programs.NEEDED}
@@ -41,7 +41,7 @@ def serve(connection: socket.socket, scratch: str) -> None:
     disk = os.environ.get(DISK)
     file = tempfile.TemporaryFile(dir=disk) if disk else _empty_file(scratch)  # noqa: SIM115 - closed below
     confinement.confine([*readable, *([sources.path_of(file)] if disk else [])], scratch)
-    # Standard error is redirected, so that no text from a file gets into the gateway's log.
+    # Redirect stderr so that text from the file can't end up in the gateway's log.
     os.dup2(1, 2)
     connection.sendall(STARTED)
     with connection.makefile("rb") as stream, file:
@@ -62,7 +62,10 @@ def serve(connection: socket.socket, scratch: str) -> None:
 
 
 def _code_folders(paths: list[str]) -> list[str]:
-    """Return where Python and these programs have their code. A whole prefix such as /opt may hold keys too."""
+    """Return the paths containing the code of Python and the given programs.
+
+    A whole prefix such as /opt is too broad, because it may also contain keys.
+    """
     bundle = getattr(sys, "_MEIPASS", "")
     own = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
     folders = {Path(path).resolve().parent for path in paths}
@@ -70,16 +73,16 @@ def _code_folders(paths: list[str]) -> list[str]:
 
 
 def _empty_file(scratch: str) -> BinaryIO:
-    # The file is in memory, so that no disk gets the plain bytes of what is stored encrypted.
+    # Use an in-memory file so that the plaintext of encrypted content never reaches a disk.
     if hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("content"), "w+b")
     return tempfile.TemporaryFile(dir=scratch)
 
 
 def _receive(stream: BinaryIO, request: AnyRequest, file: BinaryIO) -> None:
-    """Write the request's parts from the stream into `file`, each at its offset. Raises: EOFError.
+    """Copy the request's parts from the stream into `file`, each at its offset. Raises: EOFError.
 
-    The gateway may send only the beginning and the end of a large file. The gaps read as zeros.
+    The gateway may send only the start and end of a large file. The gaps read as zeros.
     """
     file.truncate(request.size_bytes)
     for offset, length in request.parts:
@@ -99,10 +102,10 @@ def _send(connection: socket.socket, file: BinaryIO) -> None:
 
 
 def _result(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -> Result:
-    """Decode the file, and return its thumbnail, preview and facts, or the reason why there are none.
+    """Decode the file and return its thumbnail, preview and metadata, or the reason decoding failed.
 
-    `installed` has the paths of the external programs for each format. `is_wary` means that earlier attempts crashed,
-    so only the thumbnail within a HEIC is tried. The EXIF orientations 5 and 7 are the quarter turns that also mirror.
+    `installed` maps each format to the paths of its external programs. If `is_wary` is set, earlier attempts crashed,
+    so only a HEIC's embedded thumbnail is tried. EXIF orientations 5 and 7 are the mirrored quarter turns.
     """
     try:
         source = sources.heic(file, is_wary=True) if request.is_wary else sources.read(file, installed)

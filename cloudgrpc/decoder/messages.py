@@ -1,11 +1,11 @@
-"""Define what the gateway and a decoding child send each other on the socket of one file.
+"""Define the messages that the gateway and a decoder child exchange over each file's socket.
 
-child     STARTED, once it is confined
-gateway   a `Request` as a line of JSON, then the bytes of its parts
-child     a `Result` as JSON, and it closes the socket
+    child     STARTED, once it is sandboxed
+    gateway   a `Request` as a line of JSON, then the bytes of its parts
+    child     a `Result` as JSON, then closes the socket
 
-After a `Conversion` in place of the request, it sends the length of the new file in LENGTH_BYTES, and then that file.
-After an `Extraction`, it sends a `Document` as JSON.
+If the gateway sends a `Conversion` instead, the child responds with the new file's length (`LENGTH_BYTES` bytes)
+followed by the file. For an `Extraction`, it responds with a `Document` as JSON.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-# cli.py uses the same name.
+# Must match the command name in cli.py.
 COMMAND = "decode-previews"
 
-# In a worker that converts videos, this variable names the folder for the originals.
+# The environment variable that tells a video conversion worker which folder to store originals in.
 DISK = "DECODER_DISK"
 
 STARTED = b"+"
@@ -26,10 +26,10 @@ LENGTH_BYTES = 8
 
 PDF_SIGNATURE = b"%PDF"
 
-# A picture may take this much processor time.
+# The CPU time limit for an image.
 CPU_S = 20
 
-# A conversion may take this long, because it gets only the processor time that others leave.
+# The wall-clock limit for a conversion. It's long because conversions only get otherwise idle CPU time.
 LONGEST_S = 7200.0
 
 Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
@@ -37,22 +37,23 @@ Words = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
 
 
 class Request(Struct, tag=True):
-    """A file, of which only `parts` may follow. The bytes between them are zeros."""
+    """A request for a file's previews. Only the ranges in `parts` are sent; the gaps are treated as zeros."""
 
     size_bytes: int
-    # Each part is an offset and a length.
+    # (offset, length) pairs.
     parts: list[tuple[int, int]]
-    # This field and the next are upper limits.
+    # The maximum sizes of the thumbnail and the preview.
     thumbnail_bytes: int
     preview_bytes: int
-    # This is the longest side of the preview. With 0, the preview has the usual size.
+    # The preview's longest side. 0 means the default size.
     longest_side: int = 0
-    # Decoding has crashed or taken too long before, so the child reads only the tags, and the thumbnail of a HEIC.
+    # Set if an earlier attempt crashed or timed out. The child then reads only the metadata and a HEIC's embedded
+    # thumbnail.
     is_wary: bool = False
 
 
 class Conversion(Struct, tag=True):
-    """A whole file, to be written in another format."""
+    """A request to convert a whole file to another format."""
 
     size_bytes: int
     to: Literal["jpeg", "video"]
@@ -65,7 +66,7 @@ class Conversion(Struct, tag=True):
 
 
 class Extraction(Struct, tag=True):
-    """A whole PDF or workbook, whose text is wanted."""
+    """A request to extract the text from a whole PDF or workbook."""
 
     size_bytes: int
     max_letters: int
@@ -80,26 +81,26 @@ AnyRequest = Request | Conversion | Extraction
 
 
 class Document(Struct):
-    """The text of a file, or the reason why there is none."""
+    """A file's text, or the reason it couldn't be extracted."""
 
     text: str = ""
     problem: Literal["", "locked", "too_long", "unreadable"] = ""
 
 
 class Result(Struct):
-    """What a child reports. A file may have taken it over, so the gateway accepts nothing beyond these types."""
+    """A child's response. A malicious file may have compromised the child, so the gateway enforces these types."""
 
     thumbnail: bytes = b""
     preview: bytes = b""
     width: Pixels = 0
     height: Pixels = 0
     duration_ms: Annotated[int, Meta(ge=0, le=1 << 40)] = 0
-    # These are the dates from `tags.dates`. They are reported even if there are no pictures.
+    # The dates from `tags.dates`, reported even if no previews could be made.
     taken: Annotated[tuple[Words, ...], Meta(max_length=16)] = ()
     is_transposed: bool = False
-    # The file is the video of a Live Photo.
+    # Whether the file is the video part of a Live Photo.
     is_motion: bool = False
-    # This says why there are no pictures.
+    # The reason no previews could be made.
     problem: Words = ""
-    # This names the format for which a program is missing.
+    # The format whose external program is missing.
     needs: Words = ""

@@ -1,4 +1,4 @@
-"""Start a worker, hand it files, and check what comes back. This is the gateway's side."""
+"""The gateway's side of the decoder: start a worker, send it files and validate the responses."""
 
 from __future__ import annotations
 
@@ -38,54 +38,57 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# The worker must start, and the content must come from the nodes, within this time.
+# The timeout for starting the worker and fetching the content from the nodes.
 SEND_S = 100.0
 
-# The content for a conversion may arrive as slowly as this.
+# The slowest acceptable transfer rate for a conversion's content.
 SLOWEST_BYTES_S = 200_000
 
 DECODE_S = 60.0
 
-# JSON needs at most this many bytes for one letter.
+# The maximum number of bytes JSON needs for one character.
 JSON_LETTER_BYTES = 6
 
-# On a busy machine, a conversion may take this many times its processor time.
+# The allowed ratio of a conversion's wall-clock time to its CPU time, for busy machines.
 SLOWDOWN = 10
 
-# After this idle time the worker ends, which frees its memory.
+# The idle time after which the worker is stopped to free its memory.
 IDLE_S = 60.0
 
-# A child reuses its memory, and takes it in huge pages. Page faults were a quarter of a photo's CPU time.
+# Makes the child reuse memory and allocate huge pages. Page faults used to take a quarter of a photo's CPU time.
 ALLOCATION = f"glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold={32 << 20}:glibc.malloc.trim_threshold={64 << 20}"
 
 
 class Decoder:
-    """Decodes one file at a time. Its worker starts with the first file, and again after it has ended.
+    """Decodes one file at a time. The worker starts with the first file, and restarts on demand after exiting.
 
-    `disk`: the folder in which a video waits during its conversion.
+    `disk`: the folder where a video is stored while it's being converted.
     """
 
     def __init__(self, disk: Path | None = None) -> None:
         self._disk = str(disk.resolve()) if disk else ""
         self._control: socket.socket | None = None
-        # The last worker is in use, and the others are ending.
+        # The last worker is the active one. Any others are shutting down.
         self._workers: list[subprocess.Popen[bytes]] = []
         self._idle: asyncio.TimerHandle | None = None
 
     async def decode(self, request: Request, content: Content) -> Result | None:
-        """Return the result for a file, or None if its child crashed, took too long or answered nonsense.
+        """Return the result for a file, or None if the child crashed, timed out or sent an invalid response.
 
-        Raises: DecoderUnavailable if the file is not to blame, and what `content` raises.
+        Raises: DecoderUnavailable if the failure wasn't caused by the file, and anything `content` raises.
         """
         return await self._run(request, content, SEND_S, partial(_receive, request))
 
     async def convert(self, request: Conversion, content: Content, take: Take) -> bool:
-        """Pass the new file to `take` in chunks. Return False where `decode` returns None. Raises: as both."""
+        """Convert a file and pass the output to `take` in chunks. Return False where `decode` would return None.
+
+        Raises: the same errors as `decode`, and anything `take` raises.
+        """
         send_s = SEND_S + request.size_bytes / SLOWEST_BYTES_S
         return bool(await self._run(request, content, send_s, partial(_receive_file, request, take)))
 
     async def extract(self, request: Extraction, content: Content) -> Document | None:
-        """Return the text of a PDF or a workbook. Return None and raise where `decode` does."""
+        """Return the text of a PDF or workbook. Return None or raise in the same cases as `decode`."""
         return await self._run(request, content, SEND_S, partial(_receive_document, request))
 
     async def _run(
@@ -95,10 +98,11 @@ class Decoder:
         send_s: float,
         receive: Callable[[asyncio.StreamReader], Awaitable[T | None]],
     ) -> T | None:
-        """Send one file to a new child within `send_s`, and return what `receive` reads from it.
+        """Send one file to a new child within `send_s`, and return the response read by `receive`.
 
-        None from `receive` blames the file. A failure while sending does not, and raises DecoderUnavailable. After
-        either, the worker is stopped. After a success it stays for IDLE_S, so that the next file starts quickly.
+        If `receive` returns None, the file is at fault. A failure while sending isn't the file's fault, and raises
+        DecoderUnavailable. In both cases the worker is stopped. After a success it's kept for `IDLE_S` so the next file
+        starts quickly.
         """
         if self._idle:
             self._idle.cancel()
@@ -115,7 +119,7 @@ class Decoder:
                 result = await receive(reader)
         finally:
             if result is None:
-                # Stopping the worker also ends a child that still runs.
+                # Stopping the worker also kills any child that's still running.
                 self._stop()
             else:
                 self._idle = asyncio.get_running_loop().call_later(IDLE_S, self._stop)
@@ -127,9 +131,9 @@ class Decoder:
             await asyncio.to_thread(worker.wait)
 
     def _connect(self) -> socket.socket:
-        """Return a socket to a new child, starting the worker first if none runs.
+        """Return a socket connected to a new child, starting the worker first if necessary.
 
-        The other end of the socket goes to the worker over `_control`, and the worker forks a child for it.
+        The other end of the socket is passed to the worker over `_control`, and the worker forks a child to serve it.
         """
         self._workers = [worker for worker in self._workers if worker.poll() is None]
         if not self._workers:
@@ -143,9 +147,9 @@ class Decoder:
         return ours
 
     def _start(self) -> socket.socket:
-        """Start a worker, and return the control socket that is its standard input. Closing that ends the worker.
+        """Start a worker and return the control socket attached to its stdin. Closing the socket stops the worker.
 
-        The worker gets almost none of the gateway's environment, which may hold secrets.
+        The worker inherits almost none of the gateway's environment, which may contain secrets.
         """
         ours, theirs = socket.socketpair()
         with theirs:
@@ -170,7 +174,7 @@ class Decoder:
 async def _send(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, request: AnyRequest, content: Content
 ) -> None:
-    """Wait until the child reports that it is confined, then send the request and the content. Raises: EOFError."""
+    """Wait for the child to confirm it's sandboxed, then send the request and content. Raises: EOFError."""
     if await reader.read(1) != STARTED:
         raise EOFError("the decoder process didn't start")
     writer.write(msgspec.json.encode(request) + b"\n")
@@ -182,10 +186,11 @@ async def _send(
 
 
 async def _receive(request: Request, reader: asyncio.StreamReader) -> Result | None:
-    """Read the child's result. Return None if it comes late, is malformed, or has invalid pictures.
+    """Read the child's result. Return None if it times out, is malformed or contains invalid images.
 
-    A crafted file may have taken the child over. So both pictures must begin like a JPEG and keep to the requested
-    sizes, unless the result says why there are none (`problem`) or names a missing program (`needs`).
+    A crafted file may have compromised the child, so both images must start with the JPEG signature and fit the
+    requested sizes. The exception is a result that explains why it has no images (`problem`) or reports a missing
+    program (`needs`).
     """
     result = await _receive_json(reader, Result, MAX_RESULT_BYTES)
     if result is None:
@@ -201,7 +206,7 @@ async def _receive_document(request: Extraction, reader: asyncio.StreamReader) -
 
 
 async def _receive_json(reader: asyncio.StreamReader, answer_type: type[T], max_bytes: int) -> T | None:
-    """Read the child's answer, and stop after `max_bytes`. Return None if it comes late or is malformed."""
+    """Read the child's JSON response, stopping after `max_bytes`. Return None on a timeout or malformed data."""
     answer = bytearray()
     try:
         async with asyncio.timeout(DECODE_S):
@@ -216,10 +221,10 @@ async def _receive_json(reader: asyncio.StreamReader, answer_type: type[T], max_
 
 
 async def _receive_file(request: Conversion, take: Take, reader: asyncio.StreamReader) -> int | None:
-    """Pass the converted file to `take` in chunks, and return its length, or None if the child failed.
+    """Pass the converted file to `take` in chunks and return its length, or None if the child failed.
 
-    The child may need SLOWDOWN times its processor time on a busy machine. A file that reaches `max_bytes` was cut off
-    at that limit, and counts as a failure.
+    On a busy machine, the child may take up to `SLOWDOWN` times its CPU time. A file that reaches `max_bytes` was
+    truncated at that limit, so it counts as a failure.
     """
     try:
         async with asyncio.timeout(min(request.cpu_s * SLOWDOWN, LONGEST_S)):

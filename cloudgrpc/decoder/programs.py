@@ -1,4 +1,4 @@
-"""Find the system's programs for the formats that the bundled libraries do not read."""
+"""Find the external programs for formats that the bundled libraries can't read."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from pathlib import Path
 import cloudgrpc
 from cloudgrpc.system.memory import usable_bytes
 
-# By format: the programs that it needs, each with its names in order of preference.
+# The programs each format requires. Each program is a tuple of its possible names, in order of preference.
 NEEDED = {
     "video": (("ffprobe",), ("ffmpeg",)),
 }
 
 
 def find(kind: str) -> list[str]:
-    """Return the paths of a format's programs, or none if one is missing."""
+    """Return the paths of a format's programs, or an empty list if any is missing."""
     found = [next(filter(None, map(shutil.which, names)), "") for names in NEEDED[kind]]
     return found if all(found) else []
 
@@ -29,7 +29,7 @@ def formats() -> list[str]:
 
 
 def fingerprint() -> str:
-    """Return a word that changes when this program, a library for pictures or ffmpeg is new, or the memory changes."""
+    """Return a hash that changes when CloudGrpc, an image library, ffmpeg or the amount of memory changes."""
     libraries = [spec.origin for name in ("PIL", "pillow_heif", "pypdfium2") if (spec := find_spec(name))]
     paths = [Path(path) for path in (sys.executable, *libraries, *find("video")) if path]
     dates = [path.stat().st_mtime_ns for path in paths if path.exists()]

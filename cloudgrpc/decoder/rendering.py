@@ -1,4 +1,4 @@
-"""Turn a decoded picture into a thumbnail and a preview: upright, in sRGB, without metadata, within their bytes."""
+"""Render a decoded image as a thumbnail and a preview: upright, sRGB, without metadata, within size limits."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from PIL import Image, ImageCms
 
 THUMBNAIL_SIDE = 256
 
-# At this size an upright photo fills the width of a phone, and a panorama or a screenshot stays legible.
+# Large enough for a portrait photo to fill a phone's width, and for panoramas and screenshots to stay legible.
 PREVIEW_PIXELS = 1440 * 1080
 
 LONGEST_SIDE = 4096
-# Below these qualities, fewer pixels look better. With each: a little less than its usual length, against the first.
+# JPEG quality -> a slight underestimate of its typical file size relative to the first quality. Below these qualities,
+# reducing the resolution looks better.
 QUALITIES = {72: 1.0, 58: 0.7, 45: 0.55, 32: 0.4}
 
-# The keys are the values of EXIF's tag Orientation.
+# Keyed by the value of the EXIF Orientation tag.
 TURNS = {
     2: Image.Transpose.FLIP_LEFT_RIGHT,
     3: Image.Transpose.ROTATE_180,
@@ -32,9 +33,9 @@ TURNS = {
 
 @dataclass(frozen=True)
 class Source:
-    # The image may be smaller than the original, and is not yet turned upright.
+    # May be smaller than the original, and hasn't been rotated upright yet.
     image: Image.Image
-    # This is the size of the original, as it is shown.
+    # The original's display size.
     size: tuple[int, int]
     taken: tuple[str, ...] = ()
     orientation: int = 1
@@ -43,22 +44,21 @@ class Source:
 
 
 def fitted(size: tuple[int, int]) -> tuple[int, int]:
-    """Return the size of the preview for a picture of this size."""
+    """Return the preview size for an image of the given size."""
     return _scaled(size, min(1, math.sqrt(PREVIEW_PIXELS / math.prod(size)), LONGEST_SIDE / max(size)))
 
 
 def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[bytes, bytes]:
-    """Return the square thumbnail and the preview of a picture, as JPEGs of at most the given sizes in bytes.
+    """Return an image's square thumbnail and its preview, as JPEGs within the given byte limits.
 
-    `whole` is the uncropped picture at the size of the preview. It is scaled down first, so that converting its colours
-    and turning it upright cost less.
+    The image is scaled down to the preview size first, which makes colour conversion and rotation cheaper.
     """
     whole = _smooth(source.image).resize(fitted(source.image.size), Image.Resampling.HAMMING, reducing_gap=2)
     whole = _in_srgb(whole, source.image.info.get("icc_profile"))
     if source.orientation in TURNS:
         whole = whole.transpose(TURNS[source.orientation])
     side = min(whole.size)
-    # The thumbnail is the central square of a picture, but the top of a document's page.
+    # Crop the thumbnail from the centre of an image, or from the top of a document page.
     left = (whole.width - side) // 2
     top = 0 if source.is_page else (whole.height - side) // 2
     size = min(THUMBNAIL_SIDE, side)
@@ -67,8 +67,8 @@ def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[by
 
 
 def _smooth(image: Image.Image) -> Image.Image:
-    """Return the picture in a mode that can be scaled with a filter."""
-    # Such a picture has 16 bits of grey, which `convert` would clip instead of scaling.
+    """Return the image in a mode that supports scaling with a resampling filter."""
+    # These modes are 16-bit greyscale, which `convert` would clip instead of scaling.
     if image.mode.startswith("I"):
         return image.convert("I").point(lambda value: value / 256).convert("L")
     if image.has_transparency_data:
@@ -77,12 +77,12 @@ def _smooth(image: Image.Image) -> Image.Image:
 
 
 def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
-    """Return the picture as RGB in the colour space sRGB, on white where it is transparent.
+    """Convert an image to RGB in the sRGB colour space, with transparent areas on a white background.
 
-    `profile` is its ICC profile. The previews carry none, so other colour spaces are converted. A damaged profile is
-    ignored.
+    `profile` is the image's ICC profile. Previews don't embed a profile, so other colour spaces must be converted. A
+    corrupt profile is ignored.
     """
-    # JPEG would make the transparent parts black.
+    # Transparent areas would turn black in a JPEG.
     if image.mode == "RGBA":
         image = Image.alpha_composite(Image.new("RGBA", image.size, "white"), image).convert("RGB")
     if profile and b"sRGB" not in profile:
@@ -93,15 +93,15 @@ def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
 
 
 def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
-    """Encode a picture as JPEG with the best quality that fits into `max_bytes`, and shrink it if none fits.
+    """Encode an image as JPEG at the best quality that fits in `max_bytes`, shrinking the image if none fits.
 
-    QUALITIES has each quality with its expected share of the size at the first one. A quality is skipped if the last
-    try shows that it cannot fit. Raises: OverflowError if not even one pixel fits.
+    `QUALITIES` gives each quality's expected size relative to the first. A quality is skipped if the previous attempt
+    shows it can't fit. Raises: OverflowError if even a single pixel doesn't fit.
     """
     while True:
-        # Pillow would copy a comment from `info`, which may name the place.
+        # Pillow would copy a comment from `info`, which could reveal the location.
         image.info = {}
-        # This is the size that the first quality is expected to give.
+        # The estimated file size at the highest quality.
         best_bytes = 0.0
         for quality, share in QUALITIES.items():
             if best_bytes * share <= max_bytes:

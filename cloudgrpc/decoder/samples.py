@@ -1,4 +1,4 @@
-"""Tiny files with which `doctor` and the self-test try the bundled libraries."""
+"""Tiny sample files that `doctor` and the self-test use to test the bundled libraries."""
 
 from base64 import b64decode
 

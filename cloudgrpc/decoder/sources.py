@@ -1,4 +1,4 @@
-"""Open a file as one picture, by what its bytes are and not by its name."""
+"""Open a file as a single image, detecting its format from its contents rather than its name."""
 
 from __future__ import annotations
 
@@ -20,45 +20,46 @@ from PIL import ExifTags, Image, ImageFile
 from cloudgrpc.decoder import tags
 from cloudgrpc.decoder.rendering import PREVIEW_PIXELS, Source, fitted
 
-# EPS is left out, because Pillow would run Ghostscript for it.
+# EPS is excluded because Pillow would run Ghostscript to read it.
 FORMATS = ("JPEG", "PNG", "WEBP", "GIF", "AVIF", "BMP", "TIFF")
 
-# At most this many pixels are decoded.
+# The maximum number of pixels to decode.
 MAX_PIXELS = 64_000_000
 
-# A JPEG may be larger, because it can be decoded at an eighth of its width.
+# JPEGs can be larger because they can be decoded at an eighth of their width.
 MAX_JPEG_PIXELS = 256_000_000
 
-# A JPEG can be decoded at a half, a quarter or an eighth. A preview may be this much smaller to reach the next step.
-# With this share, 12 megapixels are decoded as 1000 by 750 pixels, at half the cost.
+# The fraction a preview's sides may shrink to so that a JPEG can be decoded at the next smaller scale (1/2, 1/4 or
+# 1/8). With this value, a 12-megapixel photo is decoded at 1000 by 750 pixels, at half the cost.
 MIN_SIDE_SHARE = 0.69
 
-# One demuxer is forced, because others such as hls and concat open the files and URLs that their input names.
+# We force a specific demuxer, because others such as hls and concat open files and URLs named in their input.
 CONTAINERS = {
     "mov": rb"....(ftyp|moov|mdat|wide|free|skip)",
     "matroska": rb"\x1a\x45\xdf\xa3",
     "avi": rb"RIFF....AVI ",
     "mpegts": rb"(....G.{187}){2}|(G[^I].{186}){2}",
 }
-# A plain conversion of HDR looks pale. This puts its white of 203 nits at ours, and compresses what is brighter.
+# HDR looks washed out after a plain conversion. The tone map makes HDR white (203 nits) our white, and compresses
+# anything brighter.
 HDR_TRANSFERS = ("arib-std-b67", "smpte2084")
 TONE_MAP = "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,zscale=t=bt709:m=bt709:r=tv"
 
-# Some Android phones tag their colours with a value that the standard reserves, and ffmpeg 7.1 refuses such a video.
-# The keys are ffprobe's names of the three tags, and the values are their names in ffmpeg's bitstream filters.
+# Some Android phones set their colour tags to a value the standard reserves, and ffmpeg 7.1 rejects those videos. This
+# maps ffprobe's names for the three tags to their names in ffmpeg's bitstream filters.
 COLOUR_TAGS = {
     "color_primaries": "colour_primaries",
     "color_transfer": "transfer_characteristics",
     "color_space": "matrix_coefficients",
 }
 
-# In all three tags, this number means BT.709, which is what phones record (ITU-T H.273).
+# The code for BT.709 in all three tags (ITU-T H.273). BT.709 is what phones record in.
 BT709 = 1
 
-# A raw photo has its embedded JPEGs within this many bytes.
+# How far into a raw photo to search for embedded JPEGs.
 CARRIED_BYTES = 64 << 20
 
-# A video's picture is taken at this time, because its first frame is often black.
+# The timestamp of a video's preview frame. The very first frame is often black.
 FRAME_S = 1.0
 
 
@@ -67,38 +68,38 @@ pillow_heif.options.DECODE_THREADS = 1
 pillow_heif.options.DEPTH_IMAGES = False
 pillow_heif.options.AUX_IMAGES = False
 
-# Pillow only warns at this limit, and refuses a picture at twice as many pixels.
+# Pillow only warns at this limit, and rejects an image at twice as many pixels.
 Image.MAX_IMAGE_PIXELS = MAX_JPEG_PIXELS // 2
 
 
-# Browsers show truncated pictures, too.
+# Browsers display truncated images too.
 ImageFile.LOAD_TRUNCATED_IMAGES = True
 
 warnings.simplefilter("ignore")
 
 
 class ProgramMissing(Exception):
-    """No program for this format is installed."""
+    """The external program for this format isn't installed."""
 
 
 @dataclass(frozen=True)
 class Video:
-    # ffmpeg reads the video with these options, which include its name.
+    # ffmpeg's input options for the video, including its path.
     options: list[str]
     seconds: float
-    # This is the size at which the video is shown.
+    # The video's display size.
     size: tuple[int, int]
     is_hdr: bool
-    # This bitstream filter corrects the colour tags before decoding. It is "" if they need no correction.
+    # The bitstream filter that fixes the colour tags before decoding, or "" if they don't need fixing.
     colour_repair: str
-    # This counts among the sound tracks only. It is None if ffmpeg can decode none of them.
+    # An index among the audio tracks only, or None if ffmpeg can't decode any of them.
     sound_track: int | None
 
     def attempts(self, size: tuple[int, int]) -> list[tuple[list[str], str]]:
-        """Return the ways to get pictures of this size, to be tried in turn. Each is input options and a filter chain.
+        """Return the (input options, filter chain) pairs to try, in order, to get frames of the given size.
 
-        Not every ffmpeg has the filters for HDR. Before version 7, ffmpeg takes no bitstream filter for its input, but
-        it also needs none, because it accepts reserved colour tags.
+        Not every ffmpeg build has the HDR filters. Before version 7, ffmpeg doesn't support bitstream filters on its
+        input, but it doesn't need one either, because it accepts reserved colour tags.
         """
         inputs = [self.options]
         if self.colour_repair:
@@ -109,10 +110,11 @@ class Video:
 
 
 def read(file: BinaryIO, installed: dict[str, list[str]]) -> Source:
-    """Decode a file as one picture: a photo, the first page of a PDF, or a frame of a video.
+    """Decode a file as a single image: a photo, the first page of a PDF, or a video frame.
 
-    `installed` has the paths of the external programs for each format. A file that Pillow cannot decode is searched for
-    an embedded JPEG, as raw photos carry one. Raises: ProgramMissing, and any error for a file that cannot be decoded.
+    `installed` maps each format to the paths of its external programs. If Pillow can't decode the file, it's searched
+    for an embedded JPEG, since raw photos contain one. Raises: ProgramMissing, or any error if the file can't be
+    decoded.
     """
 
     def programs(kind: str) -> list[str]:
@@ -124,7 +126,7 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> Source:
     file.seek(0)
     if b"%PDF-" in head[:64]:
         return _first_page(file)
-    # These are AVIF files, and "crx", which is Canon's raw format.
+    # AVIF files, and Canon's raw format ("crx").
     if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):
         return _picture_or_carried(file)
     if re.match(rb"....ftyp(he[iv].|m[is]f1)", head, re.DOTALL):
@@ -141,11 +143,11 @@ def _picture_or_carried(file: BinaryIO) -> Source:
 
 
 def _carried(file: BinaryIO) -> Source:
-    """Decode the largest JPEG within a file that cannot be decoded itself, such as a raw photo.
+    """Decode the largest JPEG embedded in a file that can't be decoded directly, such as a raw photo.
 
-    The outer file's EXIF orientation wins over that of the JPEG. The result has the size (0, 0), because the size of
-    the original is unknown. A JPEG at offset 0 is skipped, since that is the file itself. Raises: EOFError if none can
-    be decoded.
+    The outer file's EXIF orientation takes precedence over the JPEG's. The result's size is (0, 0) because the
+    original's size is unknown. A JPEG at offset 0 is skipped, since that's the file itself. Raises: EOFError if no JPEG
+    can be decoded.
     """
     file.seek(0)
     data = file.read(CARRIED_BYTES)
@@ -165,13 +167,13 @@ def _carried(file: BinaryIO) -> Source:
 
 
 def _picture(file: BinaryIO) -> Source:
-    """Decode a picture with Pillow, and return it with the original's upright size, dates and orientation.
+    """Decode an image with Pillow, and return it with the original's upright size, dates and orientation.
 
-    `draft` lets a JPEG be decoded at a fraction of its size, which is faster and may bring it below MAX_PIXELS. The
-    EXIF orientations from 5 on swap width and height.
+    `draft` decodes a JPEG at a fraction of its size, which is faster and may bring it under `MAX_PIXELS`. EXIF
+    orientations 5 and above swap width and height.
     """
     image = Image.open(file, formats=FORMATS)
-    # Such a TIFF is a raw photo, of which Pillow would see only the thumbnail.
+    # A TIFF with SubIFDs is a raw photo, and Pillow would only see its thumbnail.
     if image.format == "TIFF" and ExifTags.Base.SubIFDs in image.getexif():
         with contextlib.suppress(EOFError):
             return _carried(file)
@@ -181,7 +183,7 @@ def _picture(file: BinaryIO) -> Source:
     if image.width * image.height > MAX_PIXELS:
         raise Image.DecompressionBombError
     image.load()
-    # Pillow has already turned a TIFF upright.
+    # Pillow has already rotated TIFFs upright.
     if image.format == "TIFF":
         width, height = image.size
     orientation, taken = _exif(image)
@@ -189,7 +191,7 @@ def _picture(file: BinaryIO) -> Source:
 
 
 def _exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
-    """Return the orientation and the dates. Damaged tags leave a picture usable."""
+    """Return the EXIF orientation and dates. Corrupt tags are ignored so that the image is still usable."""
     orientation = 1
     taken: tuple[str, ...] = ()
     with contextlib.suppress(Exception):
@@ -201,10 +203,10 @@ def _exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
 
 
 def heic(file: BinaryIO, *, is_wary: bool = False) -> Source:
-    """Decode a HEIC photo, or else a thumbnail that it carries. libheif turns both upright.
+    """Decode a HEIC photo, falling back to an embedded thumbnail. libheif rotates both upright.
 
-    `is_wary` means that decoding this file has crashed before, so only the thumbnails are tried. The result always
-    states the size of the full photo. Raises: EOFError if nothing can be decoded.
+    If `is_wary` is set, decoding this file has crashed before, so only the thumbnails are tried. The result always
+    reports the size of the full photo. Raises: EOFError if nothing can be decoded.
     """
     heif = pillow_heif.open_heif(file)
     photo: Any = heif[heif.primary_index]
@@ -227,18 +229,18 @@ def _first_page(file: BinaryIO) -> Source:
 
 
 def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
-    """Ask ffprobe for a video's length, size and HDR, and return them with the options that let ffmpeg read it.
+    """Run ffprobe and return a video's duration, size and HDR status, plus the options ffmpeg needs to read it.
 
-    `head` are the video's first plain bytes, which select the one demuxer that may be used. `key` is the hexadecimal
-    AES key if `file` is encrypted. The whitelist keeps a crafted video from opening URLs. Raises: any error for a file
-    that is no video.
+    `head` is the start of the video in plaintext, and determines the only demuxer allowed. `key` is the AES key in hex
+    if `file` is encrypted. The protocol whitelist stops a crafted video from opening URLs. Raises: any error if the
+    file isn't a video.
     """
     way = f"crypto,file -key {key} -iv {bytes(16).hex()} -i crypto:" if key else "file -i "
     options = f"-v quiet -f {_container(head)} -threads 1 -max_pixels {MAX_PIXELS}".split()
     options += f"-protocol_whitelist {way}{path_of(file)}".split()
     found = json.loads(_run(file, ffprobe, *options, "-show_streams", "-show_format", "-of", "json"))
     streams = found["streams"]
-    # This is the stream that ffmpeg calls V:0. A cover picture does not count.
+    # The stream that ffmpeg calls V:0, which excludes cover art.
     picture = next(
         one for one in streams if one.get("codec_type") == "video" and not one["disposition"]["attached_pic"]
     )
@@ -253,9 +255,9 @@ def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
 
 
 def _colour_repair(stream: dict[str, Any]) -> str:
-    """Return the bitstream filter that turns the reserved colour tags of H.264 or HEVC into BT.709, or "" for none.
+    """Return a bitstream filter that changes reserved H.264 or HEVC colour tags to BT.709, or "" if not needed.
 
-    A video filter such as `setparams` comes too late, because ffmpeg checks the tags before it runs any of those.
+    A video filter such as `setparams` would be too late, because ffmpeg checks the tags before running video filters.
     """
     codec = stream.get("codec_name")
     corrections = [f"{name}={BT709}" for tag, name in COLOUR_TAGS.items() if stream.get(tag) == "reserved"]
@@ -265,12 +267,12 @@ def _colour_repair(stream: dict[str, Any]) -> str:
 
 
 def _first_decodable_sound(streams: list[dict[str, Any]]) -> int | None:
-    """Return the position of the first sound track that ffmpeg can decode, among the sound tracks.
+    """Return the index, among the audio tracks, of the first one that ffmpeg can decode.
 
-    Newer iPhones may put spatial sound (APAC) before the usual AAC, and ffmpeg has no decoder for it.
+    Newer iPhones may put spatial audio (APAC) before the usual AAC track, and ffmpeg has no decoder for APAC.
     """
     sounds = [stream for stream in streams if stream.get("codec_type") == "audio"]
-    # The format of the samples comes from the decoder, so ffprobe reports none without one.
+    # The sample format comes from the decoder, so ffprobe omits it if there's no decoder.
     return next((position for position, sound in enumerate(sounds) if "sample_fmt" in sound), None)
 
 
@@ -279,10 +281,10 @@ def _container(head: bytes) -> str:
 
 
 def _video(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> Source:
-    """Return one frame of a video at the size of its preview. Raises: EOFError if ffmpeg yields none.
+    """Return one frame of a video at preview size. Raises: EOFError if ffmpeg doesn't produce a frame.
 
-    The frame is taken after FRAME_S, because the first one is often black, or else at the start. For HDR, both are
-    tried again without tone mapping, which not every ffmpeg has.
+    The frame is taken at `FRAME_S` because the first frame is often black, falling back to the start. For HDR, both are
+    retried without tone mapping, which not every ffmpeg build supports.
     """
     video = probe(file, ffprobe, head)
     seconds = video.seconds
@@ -291,7 +293,7 @@ def _video(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> Source:
     for (options, filters), start_s in itertools.product(attempts, (min(FRAME_S, seconds / 2), 0)):
         output = f"-map 0:V:0 -frames:v 1 -filter_threads 1 -vf {filters} -threads 1 -pix_fmt rgb24 -c:v ppm"
         with contextlib.suppress(subprocess.CalledProcessError):
-            # The key frame before that moment, so that no others need decoding.
+            # Use the keyframe before that timestamp, so no other frames need decoding.
             seek = ["-noaccurate_seek", "-ss", f"{start_s:.3f}"] if start_s else []
             if frame := _run(file, ffmpeg, *seek, *options, *output.split(), "-f", "image2pipe", "-"):
                 return Source(Image.open(io.BytesIO(frame), formats=["PPM"]), size, duration_ms=round(seconds * 1000))
@@ -311,6 +313,6 @@ def path_of(file: BinaryIO) -> str:
 
 
 def _run(file: BinaryIO, *words: str) -> bytes:
-    # On macOS, the program shares the file's position with this process.
+    # On macOS, the subprocess shares its file offset with this process.
     file.seek(0)
     return subprocess.check_output(words, pass_fds=[file.fileno()])  # noqa: S603 - no word comes from the file

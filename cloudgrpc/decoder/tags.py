@@ -1,8 +1,8 @@
-"""Read from the tags of a picture or video when it was taken.
+"""Read the capture date from an image's or video's metadata.
 
-Dozens of file formats embed the same few kinds of tags: EXIF, XMP, IPTC and the headers of videos. So instead of
-parsing each format, this module searches the bytes for the signatures of those tags (file carving). That needs no
-decoder, and so works also for files that get no preview.
+Dozens of file formats embed the same few kinds of metadata: EXIF, XMP, IPTC and video headers. So instead of parsing
+each format, this module searches the bytes for their signatures (file carving). This doesn't need a decoder, so it
+works even for files that get no preview.
 """
 
 from __future__ import annotations
@@ -18,31 +18,31 @@ from PIL import ExifTags, Image
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# IPTC and the headers of videos lie within this many bytes of a file's start. It is also the limit for EXIF and XMP.
+# How far into a file to search for IPTC and video headers. Also the size limit for EXIF and XMP blocks.
 HEAD_BYTES = 1 << 20
 
-# These limits bound the work for a damaged or hostile file.
+# Limits on the work done for a corrupt or malicious file.
 MAX_INDEX_BYTES = 16 << 20
 MAX_BOXES = 1000
 MAX_PLACES = 20
 MAX_DATES = 8
 MAX_LENGTH_MS = 1 << 40
 
-# The video of a Live Photo lasts about 3 s. A longer one than this is a video in its own right.
+# A Live Photo's video lasts about 3 s. Anything longer than this limit is treated as a standalone video.
 MOTION_MS = 6000
 
-# This matches a date as in EXIF ("2024:05:31 14:00:00") or in ISO 8601, with or without a time and a zone.
+# Matches a date in EXIF ("2024:05:31 14:00:00") or ISO 8601 format, with an optional time and time zone.
 _DATE = r"[12]\d{3}[-:]\d\d[-:]\d\d[-+:. TZ0-9]{0,30}"
 
 _JPEG_START = b"\xff\xd8"
 _MATROSKA_START = b"\x1aE\xdf\xa3"
 
-# EXIF has the structure of a TIFF file, which begins with its byte order: little-endian or big-endian.
+# EXIF is structured like a TIFF file, which starts with its byte order: little-endian or big-endian.
 _TIFF_STARTS = (b"II*\0", b"MM\0*")
 
 
 class ExifDates(NamedTuple):
-    """The dates that EXIF can hold. Each is "" if it is missing."""
+    """The dates that EXIF can contain. Missing dates are ""."""
 
     taken: str
     digitized: str
@@ -51,7 +51,7 @@ class ExifDates(NamedTuple):
 
 
 class _MovieHeader(NamedTuple):
-    """The box `mvhd` of MP4 or QuickTime. `created_s` counts from 1904, and `length` is in ticks."""
+    """The `mvhd` box of an MP4 or QuickTime file. `created_s` counts from 1904, and `length` is in ticks."""
 
     created_s: int = 0
     ticks_per_second: int = 0
@@ -59,19 +59,19 @@ class _MovieHeader(NamedTuple):
 
 
 def dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> list[str]:
-    """Return the dates in a file as they are written there, the most trusted first. A date in UTC ends in "Z".
+    """Return a file's dates as written in its metadata, most reliable first. UTC dates end in "Z".
 
-    `parts` are the offsets and lengths of the ranges to search. `decoded` are the dates that a decoder has found, which
-    can also read compressed tags.
+    `parts` lists the (offset, length) ranges to search. `decoded` lists the dates found by a decoder, which can also
+    read compressed tags.
     """
-    # Each reader may fail on a damaged tag. That must not hide the dates that were found before it.
+    # Any reader may fail on a corrupt tag. That mustn't discard the dates already found.
     found: list[str] = []
     with contextlib.suppress(Exception):
         found.extend(_dates_in_index(index(file)))
 
     for offset, length in parts:
         data = _read_part(file, offset, length)
-        # The dates in a PDF would be those of the pictures that it contains.
+        # Any dates found in a PDF would belong to its embedded images.
         if b"%PDF-" in data[:64]:
             return []
         with contextlib.suppress(Exception):
@@ -88,17 +88,17 @@ def dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> l
 def _read_part(file: BinaryIO, offset: int, length: int) -> bytes:
     file.seek(offset)
     head = file.read(min(length, HEAD_BYTES))
-    # A JPEG has its tags at the beginning. Other formats may have them anywhere.
+    # A JPEG's metadata is at the start of the file. In other formats it can be anywhere.
     if head.startswith(_JPEG_START):
         return head
     return head + file.read(length - len(head))
 
 
 def index(file: BinaryIO) -> bytes:
-    """Return the index of an MP4 or QuickTime file, which is its box `moov`, or no bytes if it has none.
+    """Return the `moov` box (the index) of an MP4 or QuickTime file, or b"" if there isn't one.
 
-    Such a file is a series of boxes. Each begins with its length and its kind. A length of 1 means that the true length
-    follows in 64 bits, and a length of 0 that the box reaches to the end of the file.
+    These files are a sequence of boxes, each starting with its length and type. A length of 1 means the real length
+    follows as 64 bits, and 0 means the box extends to the end of the file.
     """
     offset = 0
     with contextlib.suppress(struct.error, OverflowError, OSError, ValueError):
@@ -113,7 +113,7 @@ def index(file: BinaryIO) -> bytes:
 
 
 def length_ms(moov: bytes) -> int:
-    """Return the length of the video with this index, or 0 if the index does not state it."""
+    """Return the video's duration from its `moov` box, or 0 if the box doesn't specify one."""
     header = _movie_header(moov)
     if not header.ticks_per_second:
         return 0
@@ -121,12 +121,12 @@ def length_ms(moov: bytes) -> int:
 
 
 def is_motion(moov: bytes) -> bool:
-    """Return whether the video with this index is the moving part of an iPhone's Live Photo."""
+    """Return whether this `moov` box belongs to the video part of an iPhone Live Photo."""
     return b"com.apple.quicktime.content.identifier" in moov and length_ms(moov) <= MOTION_MS
 
 
 def places(data: bytes, mark: bytes) -> Iterator[int]:
-    """Yield the offsets at which `mark` occurs in the data, up to MAX_PLACES of them."""
+    """Yield up to `MAX_PLACES` offsets at which `mark` occurs in `data`."""
     start = 0
     for _ in range(MAX_PLACES):
         offset = data.find(mark, start)
@@ -152,7 +152,7 @@ def of_exif(exif: Image.Exif) -> ExifDates:
 
 
 def _gps_time(exif: Image.Exif) -> str:
-    """Return the time of the GPS fix, which is in UTC, or "" if it is missing or damaged."""
+    """Return the time of the GPS fix in UTC, or "" if it's missing or corrupt."""
     with contextlib.suppress(Exception):
         gps = exif.get_ifd(ExifTags.IFD.GPSInfo)
         day = gps[ExifTags.GPS.GPSDateStamp][:10]
@@ -162,7 +162,7 @@ def _gps_time(exif: Image.Exif) -> str:
 
 
 def _dates_in_picture(data: bytes) -> list[str]:
-    """Return the dates in EXIF, XMP and IPTC. Those that state when the picture was taken come first."""
+    """Return the dates in EXIF, XMP and IPTC metadata, with capture dates first."""
     exifs = _carve_exif(data)
     xmp = _carve_xmp(data)
     return [
@@ -182,9 +182,9 @@ def _carve_exif(data: bytes) -> list[ExifDates]:
     offsets = sorted(offset for signature in _TIFF_STARTS for offset in places(data, signature))
     found = []
     for offset in offsets:
-        # At offset 0 the file itself is a TIFF, as most raw photos are, and its tags may lie anywhere in it.
+        # A match at offset 0 means the file itself is a TIFF, like most raw photos, so its tags can be anywhere in it.
         tiff = data if offset == 0 else data[offset : offset + HEAD_BYTES]
-        # The signature is short, so it also occurs by chance.
+        # The signature is short, so it can also match by chance.
         with contextlib.suppress(Exception):
             exif = Image.Exif()
             exif.load(tiff)
@@ -193,7 +193,7 @@ def _carve_exif(data: bytes) -> list[ExifDates]:
 
 
 def _carve_xmp(data: bytes) -> str:
-    """Return the text of all XMP packets, joined."""
+    """Return the concatenated text of all XMP packets."""
     packets = []
     for offset in places(data, b"<rdf:RDF"):
         packet, _, _ = data[offset : offset + HEAD_BYTES].partition(b"</rdf:RDF")
@@ -202,13 +202,13 @@ def _carve_xmp(data: bytes) -> str:
 
 
 def _date_in_xmp(xmp: str, name_pattern: str) -> list[str]:
-    """Return the first date of a property, or none. XMP writes a property either as an attribute or as an element."""
+    """Return a list with the property's first date, if any. XMP properties can be attributes or elements."""
     found = re.search(rf"""{name_pattern}(?:\s*=\s*["']|>)\s*({_DATE})""", xmp)
     return [found[1]] if found else []
 
 
 def _date_in_iptc(head: bytes) -> list[str]:
-    """Return the date in IPTC's record "Date Created" (2:55), with the time in "Time Created" (2:60), or none."""
+    """Return a list with the IPTC "Date Created" (2:55), if any, combined with "Time Created" (2:60)."""
     day = re.search(rb"\x1c\x02\x37\0\x08(\d{4})(\d\d)(\d\d)", head)
     if not day:
         return []
@@ -220,7 +220,7 @@ def _date_in_iptc(head: bytes) -> list[str]:
 
 
 def _dates_in_index(moov: bytes) -> Iterator[str]:
-    """Yield the dates that phones write as text, which are in local time, and then that of the header, in UTC."""
+    """Yield the dates that phones write as text (local time), then the movie header's date (UTC)."""
     for text in re.findall(rb"(?:data\0\0\0\x01|\xa9day)....(\d{4}-\d\d-\d\dT[-+:.Z0-9]{8,20})", moov, re.DOTALL):
         yield text.decode()
     if created_s := _movie_header(moov).created_s:
@@ -228,10 +228,10 @@ def _dates_in_index(moov: bytes) -> Iterator[str]:
 
 
 def _movie_header(moov: bytes) -> _MovieHeader:
-    """Return the header in an index. If it is missing or damaged, all its values are 0."""
+    """Parse the movie header in a `moov` box. If it's missing or corrupt, all its values are 0."""
     try:
         start = moov.index(b"mvhd") + 4
-        # The content begins with a version and three bytes of flags. Version 1 has times of 64 bits instead of 32.
+        # The box starts with a version byte and three bytes of flags. Version 1 uses 64-bit times instead of 32-bit.
         version = moov[start]
         layout = ">Q8xIQ" if version else ">I4xII"
         return _MovieHeader(*struct.unpack_from(layout, moov, start + 4))
@@ -240,10 +240,10 @@ def _movie_header(moov: bytes) -> _MovieHeader:
 
 
 def _dates_in_video_header(data: bytes) -> Iterator[str]:
-    """Yield the date of a video that has no `moov`: one in Matroska, in AVI, or in the AVCHD of camcorders."""
+    """Yield the date of a video without a `moov` box: Matroska, AVI, or AVCHD from camcorders."""
     head = data[:HEAD_BYTES]
     if head.startswith(_MATROSKA_START):
-        # The element DateUTC counts nanoseconds since 2001.
+        # The DateUTC element counts nanoseconds since 2001.
         date_utc = re.search(rb"\x44\x61\x88(.{8})", head[:8192], re.DOTALL)
         if date_utc:
             if nanoseconds := int.from_bytes(date_utc[1], signed=True):
@@ -251,16 +251,17 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
             return
 
     if head[8:12] == b"AVI ":
-        # Cameras write the chunk IDIT either like a date of EXIF, or like "Fri May 31 14:00:00 2024".
+        # Cameras write the IDIT chunk either in EXIF date format or like "Fri May 31 14:00:00 2024".
         idit = re.search(rb"IDIT....([ -~]+)", head, re.DOTALL)
         if idit:
             text = idit[1].decode().strip()
             yield text
-            # For the first form this raises ValueError. `dates` ignores it, and keeps the text from above.
+            # This raises ValueError for the EXIF format. `dates` ignores the error and keeps the text yielded above.
             yield datetime.strptime(text, "%a %b %d %H:%M:%S %Y").isoformat()  # noqa: DTZ007 - the camera's clock
             return
 
-    # AVCHD writes the date into the H.264 stream in binary-coded decimals. H.264 inserts a 3 after two zero bytes.
+    # AVCHD stores the date in the H.264 stream as binary-coded decimal. H.264 inserts an escape byte (3) after two zero
+    # bytes.
     unescaped = head.replace(b"\0\0\3", b"\0\0")
     mdpm = re.search(rb"MDPM.\x18.(..)(.)\x19(.)(.)(.)(.)", unescaped, re.DOTALL)
     if mdpm:

@@ -1,6 +1,6 @@
-"""Run the worker: start a child for each socket that the gateway passes on standard input, one at a time.
+"""The decoder worker: fork a child for each socket that the gateway passes on stdin, one at a time.
 
-A child that a file has taken over ends with that file, so it never sees another customer's.
+A child compromised by a malicious file exits after that file, so it never sees another customer's files.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ IN_MEMORY = Path("/dev/shm")  # noqa: S108 - only the parent of a private folder
 
 
 def run() -> int:
-    """Serve until the gateway closes standard input, or ends."""
+    """Serve requests until the gateway closes stdin or exits."""
     control = socket.socket(fileno=0)
     while sockets := socket.recv_fds(control, 1, 1)[1]:
         parent = IN_MEMORY if os.access(IN_MEMORY, os.W_OK) else None
@@ -31,24 +31,24 @@ def run() -> int:
 
 
 def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
-    """Run a child until it ends, its time is up, or the gateway has moved on.
+    """Run a child until it exits, it times out, or the gateway moves on.
 
-    `connection` is the descriptor of the file's socket. The pipe `ended` becomes readable when the child exits, and
-    `control` when the gateway sends the next file or closes it. Then the child's whole process group is killed, so that
-    no ffmpeg survives.
+    `connection` is the descriptor of the file's socket. A pipe becomes readable when the child exits, and `control`
+    becomes readable when the gateway sends the next file or closes that socket. The child's whole process group is then
+    killed, so no ffmpeg process is left running.
     """
     ended, alive = os.pipe()
     child = os.fork()
     if not child:
         _be_child(connection, scratch)
-    # The child makes the same call, and may be first.
+    # The child makes the same call, and may get there first.
     with contextlib.suppress(OSError):
         os.setpgid(child, child)
     os.close(connection)
     os.close(alive)
-    # The timeout ends the child even if the gateway hangs.
+    # The timeout ensures the child is killed even if the gateway hangs.
     select.select([ended, control.fileno()], [], [], 2 * LONGEST_S)
-    # If all processes of the group have ended, macOS raises PermissionError.
+    # macOS raises PermissionError if every process in the group has already exited.
     with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(child, signal.SIGKILL)
     os.waitpid(child, 0)
@@ -56,14 +56,13 @@ def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
 
 
 def _be_child(connection: int, scratch: str) -> None:
-    """Serve one file in the forked child, and exit without returning.
+    """Serve one file in the forked child, then exit. Never returns.
 
-    The child leads a process group of its own, so that the worker can kill it together with the programs that it
-    starts.
+    The child leads its own process group, so the worker can kill it along with any programs it starts.
     """
     try:
         os.setpgid(0, 0)
-        # /dev/null replaces the standard input, through which the child could otherwise receive later files.
+        # Replace stdin with /dev/null. Otherwise the child could receive later files through it.
         os.dup2(1, 0)
         job.serve(socket.socket(fileno=connection), scratch)
     except Exception:  # noqa: BLE001 - nothing may return into the worker's loop

@@ -1,1 +1,1 @@
-"""`cloudgrpc doctor`: check this machine, the settings, and the servers that the settings name."""
+"""`cloudgrpc doctor`: check this machine, the settings, and the servers they refer to."""

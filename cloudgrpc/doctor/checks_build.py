@@ -1,6 +1,7 @@
-"""Check whether an executable's copies of the system's libraries, such as OpenSSL and SQLite, are outdated.
+"""Check whether the system libraries bundled in the executable, such as OpenSSL and SQLite, are outdated.
 
-An update of the system does not reach these copies. Only a new build does. scripts/system_libraries.py writes RECORD.
+System updates don't affect the bundled copies; only a new build does. `RECORD` is written by
+scripts/system_libraries.py.
 """
 
 from __future__ import annotations
@@ -20,15 +21,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.doctor.findings import Finding
 
-# Only an executable has this file.
+# This file only exists in a built executable.
 RECORD = Path(__file__).with_name("system-libraries.json")
 
-# Debian mends at least one of the libraries several times in a year.
+# Debian patches at least one of these libraries several times a year.
 MAX_AGE_S = 365 * 86400
 
 
 class Library(msgspec.Struct, frozen=True):
-    """A file of the system as the build found it. A package gives its files the date of its own release."""
+    """A system library file as it was at build time. A packaged file's date is its package's release date."""
 
     path: str
     sha256: str
@@ -61,5 +62,5 @@ def _has_update(library: Library) -> bool:
         is_newer = int(path.stat().st_mtime) > library.modified_s
         return is_newer and hashlib.sha256(path.read_bytes()).hexdigest() != library.sha256
     except OSError:
-        # The executable was built on another kind of system.
+        # The executable was built on a different kind of system.
         return False

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 CHECK = "database"
 CHECK_S = 5.0
 
-# This is the oldest major version of PostgreSQL that is supported.
+# The oldest supported major version of PostgreSQL.
 OLDEST = 13
 
-# One gateway needs this many connections. The additional one waits for events.
+# The number of connections one gateway needs. The extra connection listens for events.
 NEEDED = db.CONNECTIONS + 1
 
 
@@ -65,10 +65,10 @@ def _advice(config: Config) -> str:
 
 
 def _sqlite(config: Config, place: str) -> Iterator[Finding]:
-    """Check the SQLite file for damage, then its schema and the clock. `place` describes the database in findings.
+    """Check the SQLite file's integrity, then its schema and the clock.
 
-    The integrity check is stopped after CHECK_S, and `seen.faults` is then None. `seen.steps` are the applied
-    migrations.
+    `place` describes the database in findings. The integrity check stops after `CHECK_S`, in which case its list of
+    errors is None.
     """
     db.check_sqlite()
     path = config.data_folder / db.SQLITE_FILE
@@ -94,10 +94,10 @@ def _sqlite(config: Config, place: str) -> Iterator[Finding]:
 
 
 def _schema(words: str, steps: list[str]) -> Finding:
-    """Compare the database's applied migrations, `steps`, with those that this program knows.
+    """Compare the applied migrations (`steps`) with the migrations this release knows about.
 
-    `words` is the finding's first statement. A missing migration is only a note, because the gateway applies
-    it at its start. An unknown one means that a newer release has used the database.
+    `words` is the start of the finding's message. A pending migration is only a note, because the gateway applies it on
+    startup. An unknown migration means a newer release has used the database.
     """
     known = schema_steps.known()
     if unknown := sorted({*steps} - {*known}):
@@ -106,7 +106,7 @@ def _schema(words: str, steps: list[str]) -> Finding:
     if not steps:
         return note(
             CHECK,
-            # Translators: {finding} is a whole statement, such as “… is intact”.
+            # Translators: {finding} is a complete statement, such as "... is intact".
             tr(
                 "{finding}; the database is empty, and the gateway will create the tables when it first starts",
                 finding=words,
@@ -116,7 +116,7 @@ def _schema(words: str, steps: list[str]) -> Finding:
         missing = ", ".join(lacking)
         return note(
             CHECK,
-            # Translators: {finding} is a whole statement, such as “… is intact”.
+            # Translators: {finding} is a complete statement, such as "... is intact".
             tr(
                 "{finding}; the last applied migration is {migration}, and the gateway will apply {migrations} the "
                 "next time it starts",
@@ -126,16 +126,16 @@ def _schema(words: str, steps: list[str]) -> Finding:
             ),
             tr("Back up the database first."),
         )
-    # Translators: {finding} is a whole statement, such as “… is intact”.
+    # Translators: {finding} is a complete statement, such as "... is intact".
     return ok(CHECK, tr("{finding}; schema is up to date ({migration})", finding=words, migration=steps[-1]))
 
 
 def _postgres(config: Config, place: str) -> Iterator[Finding]:
-    """Check a PostgreSQL database: its schema, TLS, server settings, the user's rights, and its clock.
+    """Check a PostgreSQL database's schema, TLS, server settings, user permissions and clock.
 
-    `place` describes the database in findings. `seen.steps` are the applied migrations. `seen.asked_at` and
-    `seen.clock` are this machine's and the server's time at one moment. The recorded jumps of the clock are read only
-    if the user may use every table.
+    `place` describes the database in findings. Clock skew is measured by comparing this machine's time (`asked_at`)
+    with the database server's (`clock`) at the same instant. Recorded clock jumps are only read if the user has access
+    to every table.
     """
     seen = inspection.look_at_postgres(config.database)
     yield _schema(tr("{place} (version {version}) is responding", place=place, version=seen.version), seen.steps)
@@ -149,13 +149,16 @@ def _postgres(config: Config, place: str) -> Iterator[Finding]:
 
 
 def _account_keys(config: Config, steps: list[str]) -> Iterator[Finding]:
-    """Report the account keys that don't unwrap. The files' keys take too long, so only a restore test checks them."""
+    """Report account keys that can't be unwrapped.
+
+    Checking the file keys would take too long, so only the restore test does that.
+    """
     if steps != schema_steps.known():
         return
     try:
         master = existing_master_keys(config)
     except CloudError:
-        # The check of the secrets reports this.
+        # The secrets check reports this error.
         return
     stored = inspection.account_keys(config.database, config.data_folder / db.SQLITE_FILE)
     if count := KeyCheck(Keyring(master.keys, master.current), stored).damaged_count:
@@ -163,7 +166,7 @@ def _account_keys(config: Config, steps: list[str]) -> Iterator[Finding]:
 
 
 def existing_master_keys(config: Config) -> MasterKeys:
-    """Do as `master_keys`, but don't create a missing key file."""
+    """Load the master keys like `master_keys`, but don't create the key file if it's missing."""
     key_file = file_of(config, MASTER)
     return NO_KEYS if key_file and not key_file.exists() else master_keys(config)
 
@@ -181,10 +184,10 @@ def judge_damaged_keys(check: str, count: int) -> Finding:
 
 
 def _jumps(config: Config, steps: list[str], now_s: float) -> Iterator[Finding]:
-    """Report the jumps of the clock that gateways noticed, or will notice at their start.
+    """Report clock jumps that gateways have detected, or will detect on startup.
 
-    `steps` are the applied migrations, and the stored state of the clock is read only with the newest schema. `now_s`
-    is the database's time. `state.finding` describes the last jump.
+    `steps` lists the applied migrations. The stored clock state is only read if the schema is up to date. `now_s` is
+    the database's current time. `state.finding` describes the last jump.
     """
     path = config.data_folder / db.SQLITE_FILE
     state = inspection.clock_state(config.database, path) if steps == schema_steps.known() else None
@@ -197,7 +200,7 @@ def _jumps(config: Config, steps: list[str], now_s: float) -> Iterator[Finding]:
     if not state.is_confirmed:
         yield wrong(
             "clock",
-            # Translators: {finding} is a whole statement about a jump of the clock.
+            # Translators: {finding} is a complete statement about a clock jump.
             tr("{finding}; expired items won't be deleted until you confirm the time", finding=state.finding),
             advice,
         )
@@ -216,10 +219,9 @@ def _protection(config: Config) -> Finding:
 
 
 def _server(seen: PostgresLook) -> Iterator[Finding]:
-    """Check that the PostgreSQL server suits a gateway: version, role, encoding, collation, durability and connections.
+    """Check the PostgreSQL server's version, role, encoding, collation, durability and connection limit.
 
-    `seen.taken` counts the open connections. They may belong to a running gateway, so too few free ones are only a
-    note.
+    The open connections (`taken`) may belong to a running gateway, so having too few free connections is only a note.
     """
     if seen.major < OLDEST:
         yield wrong(
@@ -267,7 +269,7 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
 
 
 def _rights(config: Config, seen: PostgresLook) -> Iterator[Finding]:
-    """Report if the database user cannot create tables, or cannot read and write those in `seen.unusable`."""
+    """Report if the database user can't create tables, or if there are tables it can't read and write."""
     user = config.database.user
     if not seen.may_create:
         yield wrong(

@@ -1,4 +1,4 @@
-"""Check the data folder and its disk: whether files can be written there, and whether they survive a reboot."""
+"""Check that files can be written to the data folder and its disk, and that they will survive a reboot."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ SLOW_FLUSH_S = 0.5
 FILE_SKEW_S = 5.0
 BLOCK = 4096
 
-# A warning appears below this number of free inodes. Each chunk, of up to 4 MiB, is a file and needs one.
+# The free inode count below which we warn. Each chunk (up to 4 MiB) is a file, so it needs an inode.
 FEW_NAMES = 10_000
 
 
 def look(config: Config) -> Iterator[Finding]:
-    """Check the data folder, its disk, and the folder of each node in it.
+    """Check the data folder, its disk, and each node folder inside it.
 
-    A node keeps a record of the disk that it uses, and waits while that is not mounted. If the data folder does not
-    exist yet, the nearest existing folder above it is checked instead.
+    A node records which disk it uses, and waits until that disk is mounted. If the data folder doesn't exist yet, its
+    nearest existing ancestor is checked instead.
     """
     folder = config.data_folder
     for mount_point, record in own_disk.unmounted(folder).items():
@@ -88,7 +88,7 @@ def _not_there(folder: Path, above: Path) -> Finding:
 
 
 def _access(folder: Path) -> Iterator[Finding]:
-    """Check the data folder's owner, that no other user has access to it, and that a file can be written there."""
+    """Check the data folder's owner, that other users can't access it, and that it's writable."""
     facts = folder.stat()
     if facts.st_uid != os.geteuid():
         words = tr(
@@ -108,9 +108,9 @@ def _access(folder: Path) -> Iterator[Finding]:
 
 
 def _check_write(folder: Path) -> Finding:
-    """Write and flush a file. Report errors, a wrong clock and slow flushes.
+    """Write and flush a test file, and report errors, clock skew or a slow flush.
 
-    The file has no name in the folder, and disappears when it is closed.
+    The file has no directory entry, and disappears when it's closed.
     """
     try:
         with tempfile.TemporaryFile(dir=folder) as file:
@@ -155,7 +155,7 @@ def _check_write(folder: Path) -> Finding:
 def _write_advice(error: OSError) -> str:
     if error.errno in {errno.ENOSPC, errno.EDQUOT}:
         return tr("Free up some disk space.")
-    # Linux makes a file system read-only after errors of its disk.
+    # Linux remounts a file system as read-only after disk errors.
     if error.errno in {errno.EIO, errno.EROFS}:
         return tr(
             "Check the disk and its cable, then remount the disk as read-write. If the error happens again, replace "
@@ -165,10 +165,10 @@ def _write_advice(error: OSError) -> str:
 
 
 def _disk(folder: Path, config: Config) -> Iterator[Finding]:
-    """Check the free space, the free inodes and the type of the file system that holds the folder.
+    """Check the free space, free inodes and type of the file system containing `folder`.
 
-    `reserve` is the space that nodes leave free, so below it they accept no chunks. A file system without a fixed
-    number of inodes reports `f_files` as 0.
+    `reserve` is the space that nodes leave free; below that, they stop accepting chunks. File systems without a fixed
+    number of inodes report `f_files` as 0.
     """
     free = shutil.disk_usage(folder).free
     reserve = config.node.disk_reserve_mb * MIB
@@ -212,7 +212,7 @@ def _disk(folder: Path, config: Config) -> Iterator[Finding]:
 
 
 def _kind(folder: Path, config: Config) -> Iterator[Finding]:
-    """Report file systems that lose their data at a reboot, or that confirm a flush before the data is on disk."""
+    """Report file systems that lose data on reboot, or that acknowledge a flush before the data is on disk."""
     kind = file_system(folder)
     if kind in IN_MEMORY:
         yield wrong(
@@ -244,9 +244,9 @@ def _kind(folder: Path, config: Config) -> Iterator[Finding]:
 
 
 def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
-    """Return the type of the folder's file system, such as ext4, or "" if it is unknown.
+    """Return the folder's file system type, such as ext4, or "" if it's unknown.
 
-    The longest mount point above the folder decides. Linux's table of mounts writes a space as an octal escape.
+    The longest mount point containing the folder wins. Linux's mount table writes spaces as octal escapes.
     """
     place = str(folder.resolve())
     best = ""
@@ -256,7 +256,7 @@ def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
             _, point, file_type, *_ = line.split(" ")
             point = point.replace("\\040", " ")
             is_above = place == point or place.startswith(f"{point.rstrip('/')}/")
-            # If two file systems are mounted at the same path, the later one hides the other.
+            # If two file systems are mounted at the same path, the later one hides the earlier one.
             if is_above and len(point) >= len(best):
                 best = point
                 kind = file_type
@@ -264,7 +264,7 @@ def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
 
 
 def _node(folder: Path) -> Iterator[Finding]:
-    """Check that a node's folder takes a write, and report the corrupt chunks that the node has put in quarantine."""
+    """Check that a node's folder is writable, and report any corrupt chunks the node has quarantined."""
     if not os.path.exists(folder):  # noqa: PTH110 - Path.exists raises on a failing disk
         place = os.path.realpath(folder)
         yield wrong(
@@ -283,7 +283,7 @@ def _node(folder: Path) -> Iterator[Finding]:
             tr("Change its owner to the user that runs the node: chown -R USER {folder}", folder=folder),
         )
         return
-    # Only a write shows that a disk has failed, because the system answers the rest from its cache.
+    # Only a write reveals a failed disk, because the OS serves everything else from its cache.
     written = _check_write(folder)
     if written.status is CheckStatus.WRONG:
         yield wrong("node", written.words, written.to_do)

@@ -1,4 +1,4 @@
-"""Check the external services of a gateway: the mail server for sign-in codes, and the payment provider Campay."""
+"""Check a gateway's external services: the mail server for sign-in codes, and Campay for payments."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay, Config
 
-# A call to the mail server or to Campay gets at most this timeout.
+# The maximum timeout for a request to the mail server or Campay.
 MAX_TIMEOUT_S = 8.0
 
 
 def look_at_mail(config: Config) -> Iterator[Finding]:
-    """Connect and sign in to the mail server, without sending a mail, and report the result.
+    """Connect and sign in to the mail server without sending an email, and report the result.
 
-    `is_login` recognises a relay's user name that only looks like an address. The relay accepts mails from that sender,
-    and delivers none.
+    `is_login` detects a relay username that only looks like an email address. The relay accepts emails from that sender
+    but never delivers them.
     """
     mail = config.mail
     if not mail.gives_codes:
@@ -68,7 +68,7 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
 
 
 def _without_mail(config: Config) -> Finding:
-    """Judge a drive whose operator has chosen sign-in links. That suits a family, but not customers."""
+    """Report on a server whose admin has chosen sign-in links. That's fine for a family, but not for customers."""
     words = tr("not used; users sign in with links from an admin")
     if not config.site.sells:
         return ok("mail", words)
@@ -77,12 +77,12 @@ def _without_mail(config: Config) -> Finding:
 
 
 def is_login(address: str) -> bool:
-    """Return whether this only looks like an address. The relay accepts it as a sender, and delivers nothing."""
+    """Return whether `address` is a relay login. The relay accepts it as a sender but delivers nothing."""
     return address.lower().endswith("@smtp-brevo.com")
 
 
 def mail_advice(fault: str) -> str:
-    """Return advice for a failure of the mail server, chosen by the step and the reason that `fault` names."""
+    """Return advice for a mail server failure, based on the step and reason given in `fault`."""
     from cloudgrpc.integrations.mail_connections import ASKS_TO_WAIT, CONNECTING, SIGNING_IN, TIMED_OUT
 
     if ASKS_TO_WAIT in fault:
@@ -98,10 +98,10 @@ def mail_advice(fault: str) -> str:
 
 
 def look_at_campay(config: Config) -> Iterator[Finding]:
-    """Ask Campay for a token, which tests the credentials and moves no money, and compare the clocks.
+    """Request a Campay token to test the credentials without moving any money, and check for clock skew.
 
-    `campay.mode` is "" if payments are not configured. A sandbox on this machine (`is_here`) shares our clock, so the
-    comparison is skipped for it.
+    `campay.mode` is "" if payments aren't configured. A local sandbox (`is_here`) shares our clock, so the skew check
+    is skipped for it.
     """
     campay = config.campay
     if not (campay.mode or config.site.sells):
@@ -116,7 +116,7 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
             ),
         )
         return
-    # Imported only here, because the HTTP library requests loads slowly.
+    # Imported here because the requests library is slow to load.
     from cloudgrpc.integrations.campay.check import meet
 
     try:

@@ -1,4 +1,4 @@
-"""Check what this machine provides: Python, memory, open files, and a correct clock."""
+"""Check this machine's Python version, memory, open file limit and clock."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 
 OLDEST = (3, 11)
 
-# These are the limits for warnings. A gateway opens 20 connections to the database, and 2 to each node.
+# Warning thresholds. A gateway opens 20 connections to the database and 2 to each node.
 FEW_FILES = 256
 FILES = 1024
-# Limits for warnings; during transfers, a gateway needs 150 MiB or more, and a node 100 MiB.
+# Warning thresholds. During transfers, a gateway needs at least 150 MiB and a node needs 100 MiB.
 MIN_MEMORY = 64 * MIB
 MEMORY = 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
 
-# A larger error of the clock makes sign-in codes and new certificates invalid.
+# The maximum clock skew. Any more invalidates sign-in codes and new certificates.
 SKEW_S = 30.0
 
 
@@ -45,9 +45,9 @@ def look(config: Config) -> Iterator[Finding]:
 
 
 def judge_skew(ahead_s: float, service: str) -> Finding:
-    """Report whether this machine's clock agrees with another clock.
+    """Report whether this machine's clock matches another service's clock.
 
-    `ahead_s`: how far this machine's clock is ahead. `service`: the owner of the other clock, such as "Campay".
+    `ahead_s`: how far ahead this machine's clock is. `service`: the other service's name, such as "Campay".
     """
     seconds = max(1, round(abs(ahead_s)))
     if abs(ahead_s) <= SKEW_S:
@@ -79,7 +79,7 @@ def _python() -> Finding:
 
 
 def _memory() -> Iterator[Finding]:
-    """Judge the memory that is available now. Yield nothing on a system that does not report it."""
+    """Check the currently available memory. Yield nothing if the system doesn't report it."""
     free = _free_memory()
     if free is None:
         return
@@ -93,11 +93,11 @@ def _memory() -> Iterator[Finding]:
 
 
 def _free_memory() -> int | None:
-    """Return how many bytes new processes can use, or None if this is unknown. Consider the limit of a container."""
+    """Return the bytes available to new processes, allowing for any container limit, or None if unknown."""
     with contextlib.suppress(OSError, ValueError):
         lines = Path("/proc/meminfo").read_text(encoding="ascii").splitlines()
         free = next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable:"))
-        # There may be no container, or it may have no limit.
+        # We may not be in a container, or the container may have no limit.
         with contextlib.suppress(OSError, ValueError):
             limit, used = ((CGROUP / name).read_text(encoding="ascii") for name in ("memory.max", "memory.current"))
             free = min(free, int(limit) - int(used))
@@ -106,7 +106,7 @@ def _free_memory() -> int | None:
 
 
 def _open_files() -> Finding:
-    """Judge the soft limit on open files, which also counts the connections of clients, nodes and the database."""
+    """Check the soft limit on open files, which also counts client, node and database connections."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return ok("open files", tr("unlimited"))
@@ -125,9 +125,9 @@ def _open_files() -> Finding:
 
 
 def _clock(config: Config) -> Iterator[Finding]:
-    """Check whether the clock was set back, and whether the kernel reports it as synchronized.
+    """Check whether the clock has been set back, and whether the kernel reports it as synchronised.
 
-    If a file was changed in the future, the clock was set back.
+    A modification time in the future means the clock was set back.
     """
     for path in (config.data_folder / "metadata.sqlite3", config.data_folder / "gateway.lock"):
         with contextlib.suppress(OSError):

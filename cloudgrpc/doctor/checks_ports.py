@@ -1,4 +1,7 @@
-"""Check that the gateway's ports are free or used by the gateway. On a machine with only nodes, call their gateway."""
+"""Check that the gateway's ports are free or in use by the gateway.
+
+On a machine that only runs nodes, connect to their gateway instead.
+"""
 
 from __future__ import annotations
 
@@ -35,25 +38,26 @@ GATEWAY = "gateway"
 PORTS = "ports"
 WEB_FLAG = "[web] port"
 CALL_S = 3.0
-# Address on which a server listens -> address to which a client on this machine connects.
+# Wildcard listen address -> the address a local client connects to.
 ANYWHERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
 
-# A listening socket has this state in /proc/net/tcp.
+# The state code of a listening socket in /proc/net/tcp.
 LISTENING = "0A"
 
-# These warnings say that files would not outlast one machine.
+# Warnings that mean files wouldn't survive the loss of one machine.
 WEAKNESSES = frozenset({concerns.CopiesTogether.code, concerns.FewZones.code, concerns.NodeDistrusted.code})
-# A dead disk shows as one of these warnings, or as a node that cannot write.
+# A dead disk shows up as one of these warnings, or as a node that can't write.
 FAILURES = frozenset(
     {concerns.DataLost.code, concerns.NodeOffline.code, concerns.NodeUnreachable.code, concerns.NodeDistrusted.code}
 )
 
 
 def look(config: Config) -> Iterator[Finding]:
-    """Check the gateway's ports, and the gateway itself if it runs. On a machine with only nodes, call theirs instead.
+    """Check the gateway's ports, and the gateway itself if it's running.
 
-    `_check_port` returns a finding, or None if a program listens on the port. That program is then called, to see
-    whether it is our gateway (`is_ours`). A running gateway is also asked for its warnings about the copies of chunks.
+    On a machine that only runs nodes, connect to their gateway instead. If a program is listening on the gateway's port
+    (`_check_port` returns None), send it a request to find out whether it's our gateway. A running gateway is also
+    asked for its replication warnings.
     """
     host = config.gateway.host
     port = config.gateway.port
@@ -81,7 +85,7 @@ def look(config: Config) -> Iterator[Finding]:
 
 
 def _check_copies(config: Config) -> Iterator[Finding]:
-    """Repeat the gateway's warnings about copies. `--production` reports a refusal."""
+    """Report the gateway's replication warnings. A rejected request is left for `--production` to report."""
     with contextlib.suppress(CloudError), own_gateway(config) as gateway:
         client = AdminClient(gateway, admin_key(config, may_ask=False))
         accepts_fewer = config.cluster.accepted_copies > 0
@@ -91,10 +95,10 @@ def _check_copies(config: Config) -> Iterator[Finding]:
 def judge_copies(
     warnings: Sequence[pb.Concern], nodes: Sequence[pb.NodeInfo], *, accepts_fewer: bool
 ) -> Iterator[Finding]:
-    """Turn the gateway's warnings about copies into findings.
+    """Convert the gateway's replication warnings into findings.
 
-    `accepts_fewer`: the operator has chosen to do without a spare node. Repair then cannot make up for a node that
-    fails, so that is a problem, unless the node is being drained.
+    `accepts_fewer`: the admin has chosen to run without a spare node. Repair then can't make up for a failed node, so a
+    failure is an error unless the node is being drained.
     """
     draining_ids = {node.node_id for node in nodes if node.draining_since}
     unwritable_codes = {problem.code for problem in UNWRITABLE}
@@ -109,7 +113,7 @@ def judge_copies(
 
 
 def own_gateway(config: Config) -> Gateway:
-    """Connect to the gateway of these settings. A public certificate is valid only for its public name."""
+    """Connect to the configured gateway. A public certificate is only valid for the public hostname."""
     host = config.gateway.host
     port = config.gateway.port
     has_public_certificate = config.tls.certificate_file and not config.tls.ca_file
@@ -120,11 +124,11 @@ def own_gateway(config: Config) -> Gateway:
 
 
 def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
-    """Check the gateway's ports for nodes, for metrics and webhooks, and for the page.
+    """Check the gateway's ports for nodes, for metrics and webhooks, and for the web app.
 
-    `is_ours` means that the gateway runs on this machine, so these ports should be in use. Otherwise they should be
-    free. The port for nodes exists only with certificates. `_check_port` returns None for a port that is in use, and
-    `flag` names the setting that changes it.
+    If `is_ours` is true, the gateway is running on this machine, so these ports should be in use. Otherwise they should
+    be free. The node port only exists if the cluster has certificates. `_check_port` returns None for a port that's in
+    use, and `flag` is the setting that changes the port.
     """
     places = []
     if (config.data_folder / FOLDER).is_dir():
@@ -160,18 +164,18 @@ def _check_web_host(config: Config) -> Iterator[Finding]:
 
 
 def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> Finding:
-    """Judge a port that is in use. If it is the page's default port, a gateway runs without the page."""
+    """Report on a port that's in use. If the web app's default port is taken, the gateway runs without the app."""
     if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
         return ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
     found = _port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
-        # Translators: {finding} is a whole statement, such as “… is in use by another program”.
+        # Translators: {finding} is a complete statement, such as "... is in use by another program".
         return note(PORTS, tr("{finding}; the web app isn't being served", finding=found.words), found.to_do)
     return found
 
 
 def _check_port(host: str, port: int, flag: str) -> Finding | None:
-    """Check whether a port is free. Return None if a program listens on it."""
+    """Check whether a port is free. Return None if a program is listening on it."""
     try:
         rpc.check_port(host, port, flag)
     except PortInUse:
@@ -182,10 +186,10 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
 
 
 def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
-    """Connect to a gateway's port for nodes, with the certificate of a node of this machine.
+    """Connect to a gateway's node port using the certificate of one of this machine's nodes.
 
-    `joined` is the record that joining has left: the gateway's address and the IDs of this machine's nodes. The first
-    gateway that accepts a TCP connection decides the result, by a trial of the TLS handshake.
+    `joined` is the record saved on joining the cluster: the gateway's address and the IDs of this machine's nodes. The
+    result comes from a test TLS handshake with the first gateway that accepts a TCP connection.
     """
     folder = config.data_folder / FOLDER
     faults = []
@@ -209,10 +213,10 @@ def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
 
 
 def _call_gateway(config: Config, address: str) -> Finding:
-    """Call the health service on the gateway's port, which is in use, and report who answers.
+    """Call the health service on the gateway's port, which is in use, and report what responds.
 
-    `is_serving` is None if another kind of server answers. That, or no answer at all, means that another program has
-    taken the port. `address` serves only for the finding's words.
+    `is_serving` is None if a different kind of server responds. That, or no response at all, means another program has
+    taken the port. `address` is only used in the finding's message.
     """
     try:
         with own_gateway(config) as gateway:
@@ -250,14 +254,14 @@ def _port_in_use(host: str, port: int, flag: str) -> Finding:
 
 
 def listening_program(port: int) -> str:
-    """Return the name of the program that listens on a port of this machine, or "" if it is unknown.
+    """Return the name of the program listening on a local port, or "" if it's unknown or the port is free.
 
-    The result looks like "caddy (process 812)". It is found through the socket's inode in /proc, so only root sees the
-    programs of other users. A free port also gives "".
+    The result looks like "caddy (process 812)". The program is found through the socket's inode in /proc, so only root
+    can see other users' programs.
     """
     sockets = {f"socket:[{inode}]" for inode in _inodes(port)}
     for process in Path("/proc").glob("[0-9]*") if sockets else ():
-        # The process may have ended, or may belong to another user.
+        # The process may have exited, or may belong to another user.
         with contextlib.suppress(OSError):
             if not sockets.isdisjoint(_open_files(process)):
                 name = (process / "comm").read_text(encoding="utf-8").strip()

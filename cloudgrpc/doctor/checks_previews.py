@@ -1,4 +1,4 @@
-"""Check that previews can be made, of which formats, and how well their decoder is confined."""
+"""Check that previews can be generated, for which formats, and how well the decoder is sandboxed."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 def look(config: Config) -> Iterator[Finding]:
     """Decode sample files in a real decoder process, and report a missing ffmpeg or a weak sandbox.
 
-    The decoder handles untrusted files as the gateway's user. Only Landlock hides the keys from it, and not within the
-    system folders in `confinement.READABLE`.
+    The decoder handles untrusted files while running as the gateway's user. Only Landlock hides the keys from it, and
+    Landlock doesn't hide anything in the system folders listed in `confinement.READABLE`.
     """
     if not config.previews.enabled:
         yield note("previews", tr("disabled on this gateway"), tr("Set [previews] enabled = true."))

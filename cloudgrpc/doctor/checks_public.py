@@ -1,4 +1,4 @@
-"""Check for production what others reach by HTTP: the page with its TLS, Campay's webhook, and the metrics."""
+"""Production checks for the HTTP endpoints: the web app and its TLS, Campay's webhook, and the metrics."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CALL_S = 5.0
-# This tells the drive's page from a proxy's welcome page.
+# Distinguishes our web app from a proxy's welcome page.
 PAGE_MARK = b'<meta name="cloudgrpc"'
 MAX_BYTES = 1 << 20
 METRIC = b"# HELP cloudgrpc_"
@@ -35,7 +35,10 @@ METRIC = b"# HELP cloudgrpc_"
 
 @dataclass(frozen=True)
 class Answer:
-    """`summary`: the status in words, or why there is no answer. `days_left`, `issuer`: of the certificate."""
+    """The result of an HTTP request.
+
+    `summary` describes the status, or why there was no response. `days_left` and `issuer` describe the certificate.
+    """
 
     summary: str
     status: int = 0
@@ -45,10 +48,10 @@ class Answer:
 
 
 def look_at_tls(config: Config) -> Iterator[Finding]:
-    """Check that nodes and customers reach the gateway by TLS, either its own or that of a proxy.
+    """Check that nodes and customers reach the gateway over TLS, whether its own or a proxy's.
 
-    `[web] port` is 0 if the page is not served. The gateway serves the page with its own certificate only on an address
-    other than loopback.
+    `[web] port` is 0 if the web app is disabled. The gateway only uses its own certificate for the web app on a
+    non-loopback address.
     """
     has_certificates = (config.data_folder / FOLDER / "gateway.crt").exists()
     if has_certificates:
@@ -74,10 +77,10 @@ def look_at_tls(config: Config) -> Iterator[Finding]:
 
 
 def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
-    """Fetch the page at its public address, and check its certificate and that it does not expose the metrics.
+    """Fetch the web app at its public URL, check its certificate, and check that the metrics aren't exposed.
 
-    `has_own_tls` means that the gateway itself serves HTTPS. Otherwise a proxy does, and without `behind_proxy` the
-    gateway would take the proxy's address for that of every customer.
+    `has_own_tls` means the gateway serves HTTPS itself. Otherwise a proxy does, and without `behind_proxy` the gateway
+    would mistake the proxy's IP address for every customer's.
     """
     url = config.web.public_url.rstrip("/")
     if not url.startswith("https:"):
@@ -116,12 +119,12 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
 
 
 def _is_at_home(config: Config) -> bool:
-    """Return whether `setup` serves the page by plain HTTP on a home network, as the operator has chosen."""
+    """Return whether the admin chose in `setup` to serve the web app over plain HTTP on a home network."""
     return bool(config.cluster.gateway_host) and config.web.public_url.startswith("http:")
 
 
 def look_at_home_page(config: Config) -> Iterator[Finding]:
-    """Check the page of a drive on a home network, whose router can give the machine another address any day."""
+    """Check the web app on a home network, where the router can change the machine's IP address at any time."""
     if not _is_at_home(config):
         return
     running = home_address.followed(config)
@@ -140,7 +143,7 @@ def fetch_page(config: Config) -> Answer:
 
 
 def fault_of_page(config: Config, url: str = "") -> str:
-    """Return why a browser cannot open the page at `url` or else at its public address, or ""."""
+    """Return why a browser can't open the web app at `url` (default: the public URL), or "" if it can."""
     url = url or config.web.public_url
     page = _get(config, url)
     if page.status != 200:
@@ -151,9 +154,9 @@ def fault_of_page(config: Config, url: str = "") -> str:
 
 
 def look_at_gateways(config: Config) -> Iterator[Finding]:
-    """On a machine with several gateway processes, report each one to which the proxy sends no requests.
+    """On a machine with several gateway processes, report any that the proxy isn't sending requests to.
 
-    Each process has its own port for nodes, counted up from the first one, and a firewall may block the later ones.
+    Each process has its own node port, numbered consecutively from the first, and a firewall may block the later ports.
     """
     if config.gateway.processes == 1:
         return
@@ -185,9 +188,9 @@ def look_at_payments(config: Config) -> Iterator[Finding]:
 
 
 def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
-    """Check that the public address of Campay's webhook leads to a gateway. `url` replaces the usual address.
+    """Check that the public URL of Campay's webhook leads to a gateway. `url` overrides the default URL.
 
-    The webhook is called without a signature, which changes nothing. The words of the gateway's refusal tell it from a
+    The request is unsigned, so it has no effect. The response body distinguishes the gateway's rejection from a
     proxy's.
     """
     if not config.campay.mode:
@@ -223,7 +226,7 @@ def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
 def look_at_monitoring(config: Config) -> Iterator[Finding]:
     """Check that the gateway on this machine serves its Prometheus metrics.
 
-    ANYWHERE turns a listening address such as 0.0.0.0 into the loopback address, to which a client can connect.
+    `ANYWHERE` maps a wildcard address such as 0.0.0.0 to the loopback address, which a client can connect to.
     """
     if not config.http.port:
         yield wrong(
@@ -245,9 +248,9 @@ def look_at_monitoring(config: Config) -> Iterator[Finding]:
 
 
 def _get(config: Config, url: str) -> Answer:
-    """Request an address, without following redirects. A failure becomes an answer with the status 0 and its reason.
+    """Send a GET request without following redirects. On failure, return status 0 with the reason.
 
-    For HTTPS, the answer also says for how many more days the server's certificate is valid.
+    For HTTPS, the result also includes the number of days until the server's certificate expires.
     """
     try:
         with closing(_connection(config, url)) as connection:
@@ -264,7 +267,7 @@ def _get(config: Config, url: str) -> Answer:
 
 
 def _issuer(certificate: dict[str, Any] | None) -> str:
-    """Return the organisation that has signed a certificate, or ""."""
+    """Return the organisation that issued a certificate, or ""."""
     names = dict(pair for part in (certificate or {}).get("issuer", ()) for pair in part)
     return str(names.get("organizationName", ""))
 

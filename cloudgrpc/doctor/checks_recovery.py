@@ -1,4 +1,4 @@
-"""Check for production that the drive survives a loss: saved keys, a backup, a standby, and space for one node less."""
+"""Production checks for disaster recovery: saved keys, a backup, a standby, and space to lose one node."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# This allows for a nightly backup, and for the time that it needs to finish.
+# Allows for a nightly backup plus the time it takes to finish.
 BACKUP_HOURS = 26
 
 SPACE = "spare space"
 
 
 def look_at_keys(config: Config) -> Iterator[Finding]:
-    """Check that the recovery code or the last kit file covers all generated keys.
+    """Check that the recovery code or the latest recovery kit file covers all generated keys.
 
-    Keys that the operator has put into the settings may be in no kit, so they get only a reminder.
+    Keys that the admin defined in the settings may not be in any recovery kit, so they only get a reminder.
     """
     backup = last(config)
     generated_names = {name for key, name in NAMES.items() if is_generated(config, key)}
@@ -68,14 +68,14 @@ def look_at_replica(config: Config) -> Iterator[Finding]:
     else:
         words = tr("SQLite has no replica, so if the disk fails, the server will be down until you recover it")
         advice = tr("Switch to PostgreSQL with a synchronous standby.")
-        # An operator who has accepted few copies has no machine for a standby.
+        # An admin who has accepted fewer copies doesn't have a spare machine for a standby.
         yield note("replica", words, "" if config.cluster.accepted_copies else advice)
 
 
 def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
-    """Judge PostgreSQL's replication by the number of connected standbys, and by whether commits wait for one.
+    """Assess PostgreSQL replication from the number of connected standbys and whether commits wait for one.
 
-    Having no standby is only a note, because a hosting provider may run one that this server does not show.
+    Having no standby is only a note, because a hosting provider may run one that the database server doesn't report.
     """
     if is_synchronous and connected:
         return ok("replica", tr("synchronous replication is on; standbys connected: {connected}", connected=connected))
@@ -96,12 +96,12 @@ def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
 
 
 def look_at_cluster(config: Config) -> Iterator[Finding]:
-    """Ask the running gateway for its warnings, its spare space, its last backup and its terms, and judge them."""
+    """Query the running gateway and check its warnings, spare space, latest backup and terms."""
     with own_gateway(config) as gateway:
         client = AdminClient(gateway, admin_key(config, may_ask=False))
         status = client.status()
         yield _health(status)
-        # Full nodes give up deleted chunks, so those do not count.
+        # Full nodes reclaim the space used by deleted chunks, so those chunks don't count.
         copy_bytes = status.disk.live_bytes + status.disk.history_bytes
         accepts_fewer = config.cluster.accepted_copies > 0
         yield judge_space(client.nodes(), status.chunks.copies_promised, copy_bytes, accepts_fewer=accepts_fewer)
@@ -126,12 +126,12 @@ def _message(warning: pb.Concern) -> str:
 
 
 def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool = False) -> Finding:
-    """Judge whether all copies would still fit after the loss of the largest zone, so that repair could finish.
+    """Check whether all copies would still fit after losing the largest zone, so that repair could finish.
 
     `copies` is the number of copies of each chunk, and `copy_bytes` is the size of one copy of everything. A zone is a
-    set of nodes that can fail together. If all nodes share one, the loss of the largest node is judged instead. Offline
-    and draining nodes do not count. `accepts_fewer`: the operator has chosen to do without a spare node, so each
-    remaining node needs space for only one copy.
+    set of nodes that can fail together. If all nodes are in the same zone, the check assumes the loss of the largest
+    node instead. Offline and draining nodes don't count. `accepts_fewer`: the admin has chosen to run without a spare
+    node, so each remaining node only needs space for one copy.
     """
     if copies == 1:
         advice = tr(
@@ -165,7 +165,7 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, a
 def _judge_largest_loss(
     staying: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool
 ) -> Finding:
-    # A node with a reason accepts no more chunks.
+    # A node with `reason` set isn't accepting any more chunks.
     sizes = {node.node_id: node.storage_used if node.reason else node.storage_capacity for node in staying}
     zones = defaultdict[str, list[str]](list)
     has_zones = len({node.failure_zone for node in staying}) > 1
@@ -175,7 +175,7 @@ def _judge_largest_loss(
     largest = listed(gone)
     left = [size for node_id, size in sizes.items() if node_id not in gone]
     copies_left = min(copies, len(left)) if accepts_fewer else copies
-    # However large a node is, it holds only one copy of each chunk.
+    # However large a node is, it only stores one copy of each chunk.
     if (lacking := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
         return wrong(
             SPACE,
@@ -200,11 +200,11 @@ def _judge_largest_loss(
 
 
 def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> Finding:
-    """Judge the age of the newest backup of the metadata, and whether it would survive the loss of this machine.
+    """Check the age of the latest metadata backup, and whether it would survive the loss of this machine.
 
-    The automatic backups lie on the nodes, and `is_backup_elsewhere` means that a node on another machine holds the
-    newest. A backup into a file leaves only the event "backup.made", so its place is unknown. `grace_s` is how long
-    nodes keep deleted chunks.
+    Automatic backups are stored on the nodes, and `is_backup_elsewhere` means the latest is on a node on another
+    machine. A backup to a file only leaves a "backup.made" event, so we don't know where that file is. `grace_s` is how
+    long nodes keep deleted chunks.
     """
     # After the grace period, nodes may have deleted chunks that the backup refers to.
     hour = timedelta(hours=1)

@@ -1,4 +1,4 @@
-"""Notice a run of `setup` that failed or was interrupted, and an /etc/fstab that would stop the next boot."""
+"""Detect a failed or interrupted `setup` run, and an /etc/fstab that would prevent the next boot."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 SETUP_FOLDER = Path("/etc/cloudgrpc")
 
-# The file of a command exists from its first change until it has started and checked the services.
+# Each command's marker file exists from its first change until it has started and checked the services.
 UNFINISHED = {"setup": SETUP_FOLDER / "unfinished-drive", "setup node": SETUP_FOLDER / "unfinished-node"}
 
 

@@ -1,4 +1,4 @@
-"""Check that a drive in production has terms for its customers to accept, and that the terms name the seller."""
+"""Check that a production server has terms for customers to accept, and that they identify the seller."""
 
 from collections.abc import Iterator
 
@@ -7,17 +7,17 @@ from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal.language import tr
 
-# The template of the terms is complete only with these settings of the site.
+# The site settings required to complete the terms template.
 NEEDED = ("server_countries", "seller_name", "seller_address", "contact_email")
 
 
 def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
-    """Yield one finding about the terms. Missing terms are a fault only on a drive that sells storage."""
+    """Yield one finding about the terms. Missing terms are only an error on a server that sells storage."""
     if site.terms_en or site.terms_fr or site.terms_translations:
         yield ok("terms", tr("users are asked to accept your custom terms"))
         return
 
-    # A family needs no terms, so a drive that sells nothing lacks none.
+    # A server that doesn't sell storage, such as a family's, doesn't need terms.
     if not admin_client.is_selling(site):
         if site.server_countries:
             yield ok("terms", tr("using the terms template"))
@@ -34,7 +34,7 @@ def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
         )
         return
 
-    # The template comes into force as soon as the countries are set.
+    # The template takes effect as soon as the server countries are set.
     problem = (
         tr("some details are missing from the terms")
         if site.server_countries

@@ -33,19 +33,19 @@ if TYPE_CHECKING:
 
 SECRETS = "secrets"
 CERTIFICATES = "certificates"
-# Days before an authority expires at which to warn; early, because replacing it takes a while.
+# Warning thresholds, in days before a CA expires. They're early because replacing a CA takes a while.
 SHORT_DAYS = 30
 LONG_DAYS = 365
 
-# A warning appears this many days before a certificate from an external issuer expires.
+# The warning threshold, in days before an externally issued certificate expires.
 OWN_DAYS = 14
 
 
 def look_at_secrets(config: Config) -> Iterator[Finding]:
-    """Check the gateway's secrets: no placeholders, private files, and a saved copy of the master key.
+    """Check that the gateway's secrets aren't placeholders, are private, and that the master key is backed up.
 
-    `kept` reads the secrets without creating any, and raises if one is damaged or other users can read it.
-    Findings show only fingerprints.
+    `kept` reads the secrets without creating any, and raises if one is corrupt or readable by other users. Findings
+    only show fingerprints.
     """
     yield from _placeholders_in_settings(config)
     if foreign := _foreign_folder(SECRETS, folder_of(config)):
@@ -81,12 +81,12 @@ def _placeholders_in_settings(config: Config) -> Iterator[Finding]:
 
 
 def _foreign_folder(check: str, folder: Path) -> Finding | None:
-    """Report a folder that belongs to another user, for example if root runs doctor for a service.
+    """Report a folder owned by another user, for example when root runs doctor for a service.
 
-    The other checks must not run then. They would advise changing the owner, and the service could no longer read its
-    files.
+    The other checks must then be skipped. They would advise changing the owner, which would stop the service from
+    reading its files.
     """
-    # Another check reads the folder, too, and reports the error.
+    # Another check also reads the folder, and will report the error.
     with contextlib.suppress(OSError):
         if (owner := folder.stat().st_uid) != os.geteuid():
             words = tr(
@@ -97,10 +97,10 @@ def _foreign_folder(check: str, folder: Path) -> Finding | None:
 
 
 def look_at_certificates(config: Config) -> Iterator[Finding]:
-    """Check the authorities, the certificates of the gateway and of this machine's nodes, and the one for clients.
+    """Check the CAs, the gateway's and local nodes' certificates, and the client-facing certificate.
 
-    Without a folder of certificates, check that plaintext is allowed instead. KEY_FILE is the authority's key, so it
-    exists only on a gateway's machine, where a missing certificate is created automatically.
+    If there's no certificates folder, check that plaintext is allowed instead. `KEY_FILE` is the CA's private key, so
+    it only exists on a gateway's machine, where a missing certificate is created automatically.
     """
     folder = config.data_folder / FOLDER
     if foreign := _foreign_folder(CERTIFICATES, folder):
@@ -126,10 +126,10 @@ def look_at_certificates(config: Config) -> Iterator[Finding]:
 
 
 def _check_plaintext(config: Config) -> Iterator[Finding]:
-    """Judge a cluster without certificates.
+    """Check a cluster that has no certificates.
 
-    The gateway would refuse to listen for other machines in plaintext unless `allow_plaintext` is set, which is a
-    fault. Any other plaintext is only a note.
+    Listening for other machines in plaintext without `allow_plaintext` is an error, because the gateway would refuse to
+    do it. Any other use of plaintext is only a note.
     """
     try:
         if config.tls.certificate_file:
@@ -146,7 +146,7 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
         yield failed(CERTIFICATES, error)
         return
     is_loopback = rpc.is_loopback(config.gateway.host)
-    # With allow_plaintext, the gateway may have got another address by --host.
+    # With allow_plaintext, the gateway may have been given a different address with --host.
     if is_loopback and config.cluster.allow_plaintext:
         yield note(CERTIFICATES, tr("none; connections aren't encrypted"))
     elif is_loopback:
@@ -160,9 +160,9 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
 
 
 def _authority(config: Config) -> Iterator[Finding]:
-    """Report when each of the cluster's certificate authorities expires. A machine with only nodes has none.
+    """Report when each of the cluster's certificate authorities expires. A node-only machine has none.
 
-    There are several while one is being replaced, and only one of them signs new certificates.
+    There are several while a CA is being replaced, but only one of them signs new certificates.
     """
     from cloudgrpc.trust.gateway_credentials import authority_of
 
@@ -203,10 +203,10 @@ def _authority(config: Config) -> Iterator[Finding]:
 
 
 def _check_certificate(config: Config, credentials: Credentials) -> Finding:
-    """Judge the certificate of the gateway or of a node: its issuer, its dates, and the gateway's host name.
+    """Check a gateway or node certificate's issuer and dates, and that the gateway's covers its hostname.
 
-    Only a gateway that has the authority's key (KEY_FILE) can replace its expired certificate by itself. A node asks
-    the gateway.
+    A gateway can only replace its own expired certificate if it has the CA's key (`KEY_FILE`). Nodes request a new one
+    from the gateway.
     """
     whose = credentials.identity.name
     until = _day(credentials.expires_at)
@@ -245,7 +245,7 @@ def _check_certificate(config: Config, credentials: Credentials) -> Finding:
 
 
 def _distrust_reason(credentials: Credentials, now: float) -> str:
-    """Return why other machines reject the certificate although it has not expired. Return "" if they accept it."""
+    """Return why other machines would reject the certificate, apart from expiry, or "" if they'd accept it."""
     from cryptography import x509
 
     shown = x509.load_pem_x509_certificate(credentials.tls.certificate)
@@ -275,7 +275,7 @@ def _replacement_advice(credentials: Credentials) -> str:
 
 
 def _check_client_certificate(config: Config) -> Iterator[Finding]:
-    """Check the configured certificate for clients. Without one, clients get the certificate that nodes get.
+    """Check the client-facing certificate, if one is configured. Otherwise clients see the same one as nodes.
 
     Raises: LocalFile, SettingsWrong.
     """
@@ -286,7 +286,7 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
     path = Path(config.tls.certificate_file).expanduser()
     key = Path(config.tls.key_file).expanduser()
     pem = private_files.read(path, is_secret=False)
-    # The key is read only for the check that no other user can read it.
+    # Read the key only to check that other users can't read it.
     _ = private_files.read(key)
     try:
         shown = x509.load_pem_x509_certificates(pem or b"")[0]

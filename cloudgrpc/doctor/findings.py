@@ -1,4 +1,4 @@
-"""Define the result of a check: its status, a description, and what the user should do."""
+"""The result of a check: its status, a description and what the user should do."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# A check's name is a key for scripts, and people see its translation. Up to 13 characters keep the columns in line.
+# Scripts use a check's name as a key, while people see its translation. Labels of up to 13 characters keep the columns
+# aligned.
 LABELS = (
     Message("app", context="label of a check"),
     Message("backup", context="label of a check"),
@@ -57,15 +58,15 @@ LABELS = (
 
 class CheckStatus(StrEnum):
     OK = "ok"
-    # The checked thing works, but the user should know about a weakness.
+    # Working, but with a weakness that the user should know about.
     NOTE = "note"
-    # The checked thing does not work, or will soon stop working.
+    # Not working, or about to stop working.
     WRONG = "wrong"
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One result of a check. `check`: what was checked. `to_do`: advice, or "" if there is nothing to do."""
+    """One result of a check. `check` names what was checked. `to_do` is advice, or "" if none is needed."""
 
     check: str
     status: CheckStatus
@@ -94,18 +95,21 @@ def label_of(check: str) -> str:
 
 
 def words_of_warning(warning: pb.Concern) -> tuple[str, str]:
-    """Return the title and the advice of a gateway's warning."""
+    """Return the title and advice of a gateway warning."""
     concern = concern_to_translate(warning)
     return (say(concern), concern.full_advice(reader())) if concern else (warning.title, warning.advice)
 
 
 def concern_to_translate(warning: pb.Concern) -> Concern | None:
-    """Rebuild a warning from its facts. Return None if the gateway's own English serves, or the code is unknown."""
+    """Rebuild a warning from its facts so that it can be translated.
+
+    Return None if the gateway's English text can be used as it is, or if the warning's code is unknown.
+    """
     coded = warning.diagnosis if warning.HasField("diagnosis") else warning.coded
     return None if reader().language == ENGLISH else decoded(coded.code, coded.facts)
 
 
 def has_only_nodes(config: Config) -> bool:
-    """Return whether nodes of this machine have joined a gateway on another one."""
+    """Return whether this machine only runs nodes that have joined a gateway on another machine."""
     folder = config.data_folder / "certs"
     return os.path.exists(folder / "joined.json") and not os.path.exists(folder / "gateway.crt")  # noqa: PTH110 - never raises

@@ -1,4 +1,4 @@
-"""Define the flags of `cloudgrpc doctor`, without importing its checks."""
+"""Command-line flags for `cloudgrpc doctor`, defined without importing the checks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Restore a backup into a temporary database, and remember in the data folder when that last worked."""
+"""Test a backup by restoring it into a temporary database, and record the last success in the data folder."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CHECK = "restore"
-# The gateway reads this name in the report, to tell damaged keys from a backup that can't be restored.
+# The gateway looks for this name in the report to distinguish damaged keys from a backup that can't be restored.
 KEYS_CHECK = "keys"
 
-# The modification time of this file is that of the last successful trial.
+# A marker file whose modification time is the time of the last successful restore test.
 RECORD = "restore-tried"
 
 VALID_DAYS = 90
@@ -49,10 +49,10 @@ def look(config: Config) -> Iterator[Finding]:
 
 
 def attempt(config: Config, path: Path) -> Finding:
-    """Restore the backup with this machine's master keys. The drive's own database is not opened.
+    """Test restoring a backup with this machine's master keys, without opening the live database.
 
-    This is `doctor --try-restore`. A success is recorded in the data folder, where `doctor --production` later finds
-    its date.
+    This implements `doctor --try-restore`. A success is recorded in the data folder, so that `doctor --production` can
+    report its date later.
     """
     try:
         made_at = backup_file.read(path).made_at
@@ -83,10 +83,10 @@ def attempt(config: Config, path: Path) -> Finding:
 def _restore(config: Config, path: Path, folder: Path) -> tuple[dict[str, int], int]:
     """Restore the backup at `path` into a new SQLite database in `folder`, and unwrap all its keys.
 
-    Return the number of rows in each table, and the number of damaged keys.
+    Return the number of rows in each table and the number of damaged keys.
 
-    `sealing.bind` gives this process the machine's master keys for the duration, so that the trial also shows whether
-    they suit the backup.
+    `sealing.bind` temporarily gives this process the machine's master keys, so the test also shows whether they match
+    the backup.
     """
     keys = existing_master_keys(config)
     sealing.bind(lambda: keys)

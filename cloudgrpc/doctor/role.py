@@ -1,7 +1,7 @@
 """`cloudgrpc doctor`: check this machine for problems that affect a gateway or a node.
 
-Each check runs in its own thread and has a time limit. So a check that hangs does not delay the others. The checks
-change nothing, and do not disturb a running gateway.
+Each check runs in its own thread with a timeout, so one that hangs doesn't delay the others. The checks don't change
+anything or disturb a running gateway.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-# This time limit is for all checks together, because they run in parallel.
+# A single timeout shared by all checks, since they run in parallel.
 PATIENCE_S = 12.0
 
-# The module and function of each check, in the order of the output. Each check's thread imports its module, so that an
+# The module and function for each check, in output order. The module is imported in the check's thread, so that an
 # import error is reported like any other problem.
 CHECKS: dict[str, tuple[str, str]] = {
     "setup": ("cloudgrpc.doctor.checks_setup", "look"),
@@ -60,19 +60,19 @@ PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
 }
 OF_NODES = ("setup", "machine", "data folder", "secrets", "certificates", "gateway")
 
-# The descriptions begin in this column.
+# The column where descriptions start.
 MARGIN = 21
 
-# The values are codes of ANSI styles.
+# ANSI style codes.
 SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}
 
 
 def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
-    """Run the checks or the trial. Return the exit code, which is 0 if nothing is wrong.
+    """Run the checks or the smoke test, and return the exit code (0 if there are no problems).
 
-    `load` reads the settings, and appends their faults to a list instead of raising.
+    `load` reads the settings and appends any errors to a list instead of raising them.
     """
-    # gRPC must not print its own messages, because doctor reports why a connection fails.
+    # Silence gRPC's own logging, because doctor already reports why a connection failed.
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")
     if args.trial:
         return _run_trial(load, args)
@@ -80,14 +80,14 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
 
 
 def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
-    """Run all checks, and print their results. `--production` adds its checklist, and what is left to do."""
+    """Run all checks and print the results. `--production` adds its own checks and a to-do list."""
     if args.webhook and not args.production:
         raise UsageWrong(reason=tr("--webhook requires --production"))
     config, found = _settings(load, args)
     if args.try_restore:
         from cloudgrpc.doctor import restore_trial
 
-        # This trial has no time limit.
+        # The restore test has no timeout.
         found.append(restore_trial.attempt(config, args.try_restore))
     if args.send_sms is not None:
         from cloudgrpc.doctor import sms_trial
@@ -98,7 +98,7 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
     if not args.json:
         _show(found)
     for check in checks:
-        # Print the results in the order of CHECKS. Print each as soon as it and all earlier ones are known.
+        # Print results in the order of `CHECKS`, each as soon as that check and all earlier ones have finished.
         findings = [_for_production(each) if args.production else each for each in check.findings(deadline)]
         found += findings
         if not args.json:
@@ -112,13 +112,13 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
     sys.stdout.flush()
     code = Exit.FAILED if any(each.status is CheckStatus.WRONG for each in found) else Exit.OK
     if any(check.is_running for check in checks):
-        # A normal exit would wait for threads that hang, for example in a DNS lookup.
+        # A normal exit would wait for threads that are stuck, for example in a DNS lookup.
         os._exit(code)
     return code
 
 
 def _run_trial(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
-    """Run `--trial`, unless the settings are wrong. Raises: UsageWrong."""
+    """Run the smoke test (`--trial`), unless the settings are invalid. Raises: UsageWrong."""
     from cloudgrpc.doctor.trial import steps
 
     if args.production or args.json or args.try_restore or args.webhook or args.send_sms is not None:
@@ -131,10 +131,10 @@ def _run_trial(load: Callable[[list[str]], Config], args: argparse.Namespace) ->
 
 
 def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck]:
-    """Start the checks that suit the flags and this machine, each in its own thread.
+    """Start the checks that apply to the given flags and this machine, each in its own thread.
 
-    `--try-restore` or `--send-sms` alone runs none. A machine with only storage nodes skips those that concern a
-    gateway's services.
+    With only `--try-restore` or `--send-sms`, no checks are started. A machine that only runs storage nodes skips the
+    checks for gateway services.
     """
     is_trial = args.try_restore or args.send_sms
     if is_trial and not args.production:
@@ -149,13 +149,13 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
 
 
 def _for_production(finding: Finding) -> Finding:
-    """Count missing mail as a problem, because people cannot sign in without it."""
+    """Treat missing email settings as a problem, because people can't sign in without email."""
     is_needed = (finding.check, finding.status) == ("mail", CheckStatus.NOTE)
     return wrong(finding.check, finding.words, finding.to_do) if is_needed else finding
 
 
 def _left_to_do(found: list[Finding]) -> list[Finding]:
-    """Return one finding for each piece of advice, problems before notes."""
+    """Return one finding for each distinct piece of advice, with problems before notes."""
     first: dict[str, Finding] = {}
     for each in sorted(found, key=lambda each: each.status is not CheckStatus.WRONG):
         if each.to_do or each.status is CheckStatus.WRONG:
@@ -164,7 +164,7 @@ def _left_to_do(found: list[Finding]) -> list[Finding]:
 
 
 class RunningCheck:
-    """A check that runs in its own thread. The constructor starts it."""
+    """A check running in its own thread, which is started by the constructor."""
 
     def __init__(self, name: str, module: str, function: str, arguments: tuple[object, ...]) -> None:
         self._name = name
@@ -179,9 +179,9 @@ class RunningCheck:
         return self._thread.is_alive()
 
     def findings(self, deadline: float) -> list[Finding]:
-        """Return the results of the check. Wait for them until `deadline`, a monotonic time.
+        """Return the check's findings, waiting for them until `deadline` (a monotonic time).
 
-        If the check has not finished by then, the last result says so.
+        If the check hasn't finished by then, the last finding reports the timeout.
         """
         self._thread.join(max(0.0, deadline - time.monotonic()))
         result = list(self._findings)
@@ -196,9 +196,9 @@ class RunningCheck:
         return result
 
     def _run(self, module: str, function: str, arguments: tuple[object, ...]) -> None:
-        """Import and run the check in its thread, and turn any error into a finding.
+        """Import and run the check in its thread, turning any error into a finding.
 
-        Findings are appended one by one, so that those before a hang or an error are still reported.
+        Findings are appended one at a time, so any produced before a hang or an error are still reported.
         """
         try:
             for finding in getattr(importlib.import_module(module), function)(*arguments):
@@ -217,9 +217,9 @@ class RunningCheck:
 
 
 def _settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> tuple[Config, list[Finding]]:
-    """Return the settings, and the results of checking them.
+    """Load the settings and return them with the findings from validating them.
 
-    After wrong settings, the other checks continue with those that could be read.
+    If some settings are invalid, the other checks continue with the ones that could be read.
     """
     faults: list[str] = []
     try:
@@ -251,7 +251,7 @@ def _show(findings: Iterable[Finding]) -> None:
 
 
 def _folded(text: str, more: int = 0) -> str:
-    """Wrap the text to the terminal's width. Never split a word, so that the user can copy commands."""
+    """Wrap text to the terminal width. Words are never split, so that commands can be copied."""
     words = render.printable(text)
     if not sys.stdout.isatty():
         return words
@@ -261,9 +261,9 @@ def _folded(text: str, more: int = 0) -> str:
 
 
 def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None) -> None:
-    """Print the numbers of problems and notes, or with `is_json` the whole report.
+    """Print the number of problems and notes, or the whole report if `is_json` is set.
 
-    `to_do` is the closing checklist of `--production`, and is None without that flag.
+    `to_do` is the final checklist for `--production`, or None without that flag.
     """
     problems = sum(each.status is CheckStatus.WRONG for each in found)
     notes = sum(each.status is CheckStatus.NOTE for each in found)
@@ -278,7 +278,7 @@ def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None)
     if to_do is not None:
         print(tr("\nStill to do:") if to_do else tr("Nothing left to do."))
         for each in to_do:
-            # Translators: This says how urgent a task is, in at most 6 letters.
+            # Translators: How urgent a task is. Use at most 6 letters.
             urgency = tr("must") if each.status is CheckStatus.WRONG else tr("should")
             print(f"{urgency:<6} {label_of(each.check):<13} {_folded(each.to_do or each.words)}")
 

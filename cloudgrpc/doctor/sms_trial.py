@@ -1,4 +1,4 @@
-"""Send a test SMS with the settings of [sms], and report what the service answered."""
+"""Send a test SMS using the [sms] settings, and report the provider's response."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ if TYPE_CHECKING:
 
 CHECK = "sms"
 
-# The accents show whether the service passes French on unchanged.
+# The accented letters show whether the provider delivers French text unchanged.
 TEXT = "Your server can send SMS. Votre service a réussi à envoyer un SMS."
 
-# E.164 allows a number at most 15 digits, with its country code.
+# E.164 allows at most 15 digits, including the country code.
 INTERNATIONAL_NUMBER = re.compile(r"\+([1-9][0-9]{6,14})")
 
 
 def attempt(config: Config, typed_number: str, on_answer: Callable[[Answer], object] = lambda _: None) -> Finding:
-    """Send one SMS, which does not count against [sms] per_day. Raises: UsageWrong."""
+    """Send one SMS, which doesn't count towards [sms] per_day. Raises: UsageWrong."""
     number = INTERNATIONAL_NUMBER.fullmatch(re.sub(r"[\s.-]", "", typed_number))
     if number is None:
         raise UsageWrong(

@@ -1,10 +1,10 @@
-"""Define every error that users can see, with its code, gRPC status, exit code, message and hint.
+"""Every user-facing error, with its code, gRPC status, exit code, message and hint.
 
-Each topic declares its errors in a module of this package, and `base` has the classes that they derive from. All other
-code imports errors from the package itself, as in `from cloudgrpc.errors import NameTaken`.
+The errors for each topic are declared in their own module, and their base classes are in `base`. All other code imports
+errors from the package itself, as in `from cloudgrpc.errors import NameTaken`.
 
-A server sends an error as a gRPC status and a message. The trailing metadata holds its code and facts, from which the
-client builds it again. This package does not import gRPC, so that the command line starts without it.
+A server sends an error as a gRPC status and a message. The trailing metadata carries the error's code and facts, which
+the client uses to rebuild it. This package doesn't import gRPC, so that the CLI can start without it.
 """
 
 from cloudgrpc.errors.accounts import *
@@ -25,5 +25,5 @@ from cloudgrpc.errors.transfers import *
 from cloudgrpc.errors.trust import *
 from cloudgrpc.errors.webdav import *
 
-# Every error class by its code. Base classes such as `NotNow` have no code.
+# All error classes, keyed by code. Base classes such as `NotNow` have no code.
 CATALOGUE = CloudError.entries()

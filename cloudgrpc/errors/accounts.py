@@ -1,4 +1,4 @@
-"""Define the errors of accounts: enrolment, sign-in, sessions, access keys and admin keys."""
+"""Account errors: enrolment, sign-in, sessions, access keys and admin keys."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import (
@@ -183,7 +183,8 @@ class PasskeyRefused(NotNow):
     code = "passkey_refused"
     words = "This passkey wasn't accepted. It may have been removed."
     hint = "Try again, or sign in with a code sent by email."
-    # No account has this passkey, so the browser may forget it. After any other refusal it may work again.
+    # True if no account has this passkey, so the browser can forget it. A passkey that was rejected for any other
+    # reason may work again.
     is_unknown: bool = False
 
 
@@ -230,7 +231,7 @@ class AccountDisabled(NotAllowed):
 
 
 class NotInvited(NotAllowed):
-    """Only the proven owner of the address gets this error, because it shows that the address has no account."""
+    """Only sent to the verified owner of the email address, because it reveals that the address has no account."""
 
     code = "not_invited"
     words = "{email} doesn't have an account on this server and isn't allowed to create one."
@@ -294,9 +295,10 @@ class SessionEnded(NotSignedIn):
     code = "session_ended"
     words = "You aren't signed in, or your session is no longer valid."
     hint = "To sign in, run: cloudgrpc shell login"
-    # Only the message differs, because clients rely on this code for every session that has ended.
+    # A different message with the same code, because clients rely on this code for every session that's no longer
+    # valid.
     DISABLED = "You've been signed out because an admin disabled this account."
-    # The account is disabled, so a new sign-in would not help.
+    # True if the account is disabled, in which case signing in again won't help.
     is_disabled: bool = False
 
     @property

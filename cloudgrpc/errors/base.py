@@ -1,4 +1,4 @@
-"""Define the base classes of all errors: one for each kind of failure, with its gRPC status and exit code."""
+"""Base classes for all errors: one for each kind of failure, with its gRPC status and exit code."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Cause = str | Exception
 
 
 class Status(StrEnum):
-    """The gRPC statuses that errors use. The names are gRPC's own."""
+    """The gRPC status codes used by errors, with the same names as in gRPC."""
 
     INVALID_ARGUMENT = "INVALID_ARGUMENT"
     DEADLINE_EXCEEDED = "DEADLINE_EXCEEDED"
@@ -31,12 +31,12 @@ class Status(StrEnum):
 
 
 class Exit:
-    """The exit codes of the program."""
+    """The program's exit codes."""
 
     OK = 0
     FAILED = 1
     USAGE = 2
-    # MISSING and LOST are results of a health report, not errors.
+    # MISSING and LOST are health report results, not errors.
     MISSING = 3
     LOST = 4
     UNAVAILABLE = 10
@@ -54,13 +54,13 @@ class Exit:
 
 
 class CloudError(Entry, Exception):
-    """Base class of all errors that users can see."""
+    """Base class for all user-facing errors."""
 
     shown_in = Shown.PAGE
 
     status: ClassVar[Status]
     exit_code: ClassVar[int]
-    # This is true for an error that `told` has made.
+    # True if the error was created by `told`.
     is_told = False
     __str__ = Exception.__str__
     __repr__ = Exception.__repr__
@@ -70,19 +70,22 @@ class CloudError(Entry, Exception):
         self.args = (Entry.__str__(self),)
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Let pickle carry the error out of a worker process. By default it would call the constructor wrongly."""
+        """Support pickling errors in worker processes. The default would call the constructor incorrectly."""
         return type(self).told, (str(self),), vars(self) | {"is_told": self.is_told}
 
     @property
     def facts(self) -> dict[str, Any]:
-        """The facts that were given, as JSON. An entry comes as its words, and as `NAME_coded` for translation."""
+        """The facts that were set, as JSON-compatible values.
+
+        An `Entry` is included twice: as text, and as `NAME_coded` for translation.
+        """
         given = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
         coded = {f"{name}_coded": fact.coded() for name, fact in given.items() if isinstance(fact, Entry)}
         return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in given.items()} | coded
 
     @classmethod
     def told(cls, message: str, facts: dict[str, object] | None = None) -> Self:
-        """Create this error with another message than its own, such as one that another process reported."""
+        """Create this error with a custom message, such as one reported by another process."""
         error = cls.__new__(cls, message)
         vars(error).update({name: fact for name, fact in (facts or {}).items() if name in cls.fact_names}, is_told=True)
         return error
@@ -100,7 +103,7 @@ class Missing(CloudError):
     exit_code = Exit.NOT_FOUND
     hint = "To list your files, run: cloudgrpc shell ls"
     page_words = ("This file or folder no longer exists.",)
-    # Most subclasses have other facts than this one.
+    # Optional, because most subclasses use other facts instead.
     what: str = ""
 
 
@@ -117,18 +120,18 @@ class Limit(CloudError):
         "[{has_no_shop:if} The admin can increase the storage limit.]",
         "[ Contact: {contact}.]",
     )
-    # A larger quota lifts this limit.
+    # Whether a larger quota would raise this limit.
     is_of_quota: ClassVar[bool] = False
-    # This names the owner of the drive, if that is somebody else than the caller.
+    # The drive's owner, if that isn't the caller.
     owner: str | None = None
-    # `refer_to_operator` sets these two.
+    # Both set by `refer_to_operator`.
     has_no_shop: bool | None = None
     contact: str | None = None
 
     def refer_to_operator(self, contact: str) -> None:
-        """Advise asking the operator instead of buying. `contact` says how to reach her, or is "".
+        """Suggest asking the admin instead of buying storage. `contact` is the admin's contact details, or "".
 
-        The advice goes into the message, because older shells and most WebDAV clients never show the gateway's hint.
+        The advice is added to the message, because older shells and most WebDAV clients never show the gateway's hint.
         """
         self.has_no_shop = True
         self.contact = contact or None
@@ -142,14 +145,14 @@ class Limit(CloudError):
 
 
 class TooManyItems(Limit):
-    """The drive holds as many things of one kind as its quota allows."""
+    """The drive has as many items of one kind as its quota allows."""
 
     is_of_quota = True
     most: int | Entry
 
 
 class TooMany(Limit):
-    """A rate limit was exceeded. `seconds`: when to retry, which is also sent in the trailing metadata."""
+    """A rate limit was exceeded. `seconds` is the retry delay, which is also sent in the trailing metadata."""
 
     hint = "Try again later."
     seconds: float

@@ -1,4 +1,4 @@
-"""Define the errors that any call can meet: wrong fields, rate limits, timeouts and faults of the server."""
+"""Errors that any request can cause: invalid fields, rate limits, timeouts and server failures."""
 
 import os
 import sys
@@ -18,7 +18,7 @@ class InvalidField(BadInput):
     hint = "Correct the value and try again."
     page_words = ("The server rejected the value for {field}[{reason_coded:if}: {reason}].",)
     field: str
-    # The reason is an entry of `core.faults`, or plain words for a mistake that only programs make.
+    # An entry from `core.faults`, or plain text for a mistake that only a program would make.
     reason: Entry | str
 
 
@@ -60,7 +60,7 @@ class TooManyFollowers(Limit):
 
 
 class CrossSite(NotAllowed):
-    """Another site may have made a browser send the request, with the cookie of the person who uses it."""
+    """Another site may have made the browser send this request with the user's cookie."""
 
     code = "cross_site"
     words = "The request didn't come from a page on this site."
@@ -77,7 +77,7 @@ class CallTooSlow(TooSlow):
 
 
 class Overloaded(Unavailable):
-    """The call was not begun, so it may be repeated. `seconds`: as for TooMany."""
+    """The request wasn't started, so it's safe to retry. `seconds` is the retry delay, as in TooMany."""
 
     code = "overloaded"
     words = "The server is too busy. Try again in {seconds} s."
@@ -100,7 +100,7 @@ class GatewayUnreachable(Unavailable):
 
     @property
     def advice(self) -> str:
-        # setup/service_user.py sets this variable and HOME for a command to this machine's own gateway.
+        # setup/service_user.py sets this variable and HOME for commands that talk to this machine's own gateway.
         if sys.platform == "win32" or "SWITCHED_TO" not in os.environ:
             return super().advice
         home = os.environ.get("HOME", "")

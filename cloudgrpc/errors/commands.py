@@ -1,4 +1,4 @@
-"""Define the errors of the command line, and of the local files that it reads and writes."""
+"""Errors from the command line and from the local files that it reads and writes."""
 
 from os import environ
 
@@ -80,7 +80,7 @@ class CommandUnknown(CloudError):
 
 
 class Unexpected(CloudError):
-    """A bug in a client occurred. For bugs in a server, see `Internal`."""
+    """A bug in a client. For server bugs, see `Internal`."""
 
     code = "unexpected"
     words = "An unexpected error occurred: {fault}."
@@ -103,7 +103,7 @@ class LocalFile(CloudError):
 
     @property
     def advice(self) -> str:
-        # setup/service_user.py sets this variable when it gives up the rights of root.
+        # setup/service_user.py sets this variable when it drops root privileges.
         user = environ.get("SWITCHED_TO")
         if isinstance(self.__cause__, PermissionError) and user:
             return Phrase(

@@ -1,4 +1,4 @@
-"""Define the errors of the database: its schema, its backups, restores, and moves to another server."""
+"""Database errors: schema, backups, restores and moves to another server."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Status, Unavailable

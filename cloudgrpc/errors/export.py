@@ -1,4 +1,4 @@
-"""Define the errors of `cloudgrpc export`."""
+"""Errors from `cloudgrpc export`."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, NotAllowed, NotNow

@@ -1,4 +1,4 @@
-"""Define the errors of files and folders, of their versions and previews, and of the trash."""
+"""Errors for files, folders, versions, previews and the trash."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import (

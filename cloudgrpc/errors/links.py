@@ -1,4 +1,4 @@
-"""Define the errors of public links and albums."""
+"""Errors for public links and albums."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Limit, Missing, NotAllowed, TooMany

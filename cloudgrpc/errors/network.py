@@ -1,4 +1,4 @@
-"""Define the errors of listening on a port, and of TLS handshakes."""
+"""Errors from listening on a port and from TLS handshakes."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, NotNow, NotSignedIn, Place
@@ -40,7 +40,7 @@ class HttpInPlaintext(NotNow):
 
 
 class Disagreed(NotNow):
-    """The client and the server could not establish a connection, because their TLS settings do not match."""
+    """The client and server couldn't connect because their TLS settings don't match."""
 
     address: str
 

@@ -1,4 +1,4 @@
-"""Define the errors of storage nodes, and of the chunks that they store."""
+"""Errors for storage nodes and the chunks they store."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Cause, CloudError, Exists, Exit, Limit, Missing, NotNow, Status, Unavailable

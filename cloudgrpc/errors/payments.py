@@ -1,4 +1,4 @@
-"""Define the errors of payments, tiers and vouchers."""
+"""Errors for payments, tiers and vouchers."""
 
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.errors.base import (
@@ -25,7 +25,7 @@ class PhoneWrong(BadInput):
     page_words = ("This mobile number can't be used.",)
     hint = "[Use a format like {example}.][{example:unless}Enter 237 followed by nine digits, such as 237670000001.]"
     reason: Cause
-    # This is a number of the drive's country, or "" in Cameroon.
+    # An example number for the server's country, or "" for Cameroon.
     example: str = ""
 
 
@@ -324,7 +324,7 @@ class CurrencyUnsupported(NotNow):
         "This server uses {currency}, and your client is too old to display that currency. Use the web app, or "
         "cloudgrpc 0.5.0 or later. You haven't been charged."
     )
-    # An older client does not know this hint, so the words above also say what to do.
+    # Older clients don't know this hint, so the message above also says what to do.
     hint = "If you wrote your own client, include the currency in the request."
     shown_in = Shown.IN_ENGLISH
     currency: str
@@ -362,7 +362,7 @@ class NotSelling(NotNow):
 
 class QuotasShared(NotNow):
     code = "quotas_shared"
-    # The console shows no hints, so the words include the remedy.
+    # The admin console doesn't show hints, so the message includes the fix.
     words = (
         "You can't sell storage yet because every new account can use all of the server's storage for free. To start "
         "selling, run this command on the server: sudo cloudgrpc setup --sells yes"
@@ -415,5 +415,5 @@ class PaymentLeft(CloudError):
     hint = "Check it later with: cloudgrpc pay status{which}   or cancel it with: cloudgrpc pay cancel"
     shown_in = Shown.IN_ENGLISH
     how: str
-    # This is either " --payment-id ID" or "".
+    # Either " --payment-id ID" or "".
     which: str

@@ -1,11 +1,11 @@
-"""Define the errors of a drive, or of the pool of all nodes, that has reached a limit."""
+"""Errors for when a drive or the storage pool (all nodes together) reaches a limit."""
 
 from typing import ClassVar
 
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.errors.base import Conflict, Limit, TooManyItems
 
-# This ends the hints of limits that a larger quota lifts.
+# Suffix for the hints of limits that a larger quota would raise.
 _OR_BUY = "[{has_no_shop:unless}, or buy more storage with: cloudgrpc pay buy][{has_no_shop:if}.]"
 
 
@@ -35,7 +35,7 @@ class QuotaExceeded(Limit):
         ),
         "[ Another {enough} of storage would be enough for all your files, including upcoming photo uploads.]",
     )
-    # Only the drive's owner gets this fact and the next five.
+    # These six facts are only sent to the drive's owner.
     ended: str | None = None
     is_held: bool | None = None
     trash: Entry | None = None

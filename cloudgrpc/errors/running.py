@@ -1,4 +1,4 @@
-"""Define the errors of setting a server up, starting it and watching over it."""
+"""Errors from setting up, starting and monitoring a server."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, CloudError, Exit, NotNow, Place, Status, Unavailable
@@ -64,7 +64,7 @@ class SettingsWrong(CloudError):
     exit_code = Exit.USAGE
     hint = "For a description of each setting, run: cloudgrpc config"
     shown_in = Shown.TERMINAL
-    # Each line names one fault.
+    # One error per line.
     faults: str
 
 

@@ -1,4 +1,4 @@
-"""Define the errors of files and folders that are shared with other people."""
+"""Errors for files and folders that are shared with other people."""
 
 from cloudgrpc.errors.base import Missing, NotAllowed
 

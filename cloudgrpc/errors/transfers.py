@@ -1,4 +1,4 @@
-"""Define the errors of uploads and downloads."""
+"""Upload and download errors."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import (

@@ -1,4 +1,4 @@
-"""Define the errors of secrets, master keys, certificates and join codes."""
+"""Errors for secrets, master keys, certificates and join codes."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn, Place, TooMany

@@ -1,4 +1,4 @@
-"""Define the errors that only WebDAV has: locks, properties and conditions."""
+"""WebDAV-specific errors: locks, properties and preconditions."""
 
 from cloudgrpc.catalogue import Shown
 from cloudgrpc.errors.base import Cause, Conflict, Limit, Missing, NotAllowed, Place

@@ -1,1 +1,1 @@
-"""The command `export`, which writes the files of a drive into an ordinary folder."""
+"""The `export` command, which writes a server's files to a regular folder."""

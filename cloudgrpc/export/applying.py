@@ -1,4 +1,4 @@
-"""Carry out the tasks of an export: set aside what is obsolete, create folders, and write files on several threads."""
+"""Carry out an export plan: archive obsolete files, create folders and write files using several threads."""
 
 from __future__ import annotations
 
@@ -28,26 +28,27 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.export.index import Index, IndexedFile
     from cloudgrpc.meta.export.snapshot import Snapshot, StoredExtent, Task
 
-# One thread can read while another decrypts and a third waits for the disk. More would make a hard disk seek.
+# One thread can read while another decrypts and a third waits for the disk. More threads would cause seeking on a hard
+# disk.
 THREADS = 3
 
-# The files of a batch share one flush. A batch ends when it has reached this size.
+# The size at which a batch is closed. All files in a batch share one flush.
 BATCH_BYTES = 32 * MIB
 
-# The index is written this often. After a crash, the files since then are compared by their digests.
+# How often the index is saved. After a crash, files written since the last save are compared by digest.
 INDEX_INTERVAL_S = 10.0
 
 
 @dataclass
 class Outcome:
-    """What an export has done. `earlier` is the dated folder, or "" if nothing was moved there."""
+    """The result of an export. `earlier` is the dated folder, or "" if nothing was moved there."""
 
     written_files: int = 0
     written_bytes: int = 0
     earlier: str = ""
     failures: list[Failure] = field(default_factory=list)
 
-    # The drive had further changes, whose metadata could not be read.
+    # True if the server had further changes whose metadata couldn't be read.
     is_outdated: bool = False
 
     @property
@@ -56,13 +57,13 @@ class Outcome:
 
 
 def apply(plan: Plan, snapshot: Snapshot, target: Target, index: Index, writer: BatchWriter) -> Outcome:
-    """Bring a prepared target up to date. Raises: as `BatchWriter.write`."""
+    """Bring a prepared target up to date. Raises: the same as `BatchWriter.write`."""
     outcome = Outcome()
 
-    # The plan has counted the space of all partial files as available, also of those that no task continues.
+    # The plan counted the space used by all partial files as available, including those that no task will resume.
     _delete_partial_files(target, except_of=snapshot.tasks(Action.FILE))
 
-    # The index must never describe a path that has other content, also not after a crash.
+    # The index must never list a path whose content has changed, even after a crash.
     index.forget(task.path for task in snapshot.tasks(Action.FILE))
     for path in map(os.fsdecode, snapshot.obsolete_paths()):
         with noting_failure(path, outcome.failures):
@@ -76,7 +77,7 @@ def apply(plan: Plan, snapshot: Snapshot, target: Target, index: Index, writer: 
 
     _write_files(snapshot, index, writer, outcome)
 
-    # Folders get their dates last, because each new file changes them.
+    # Set folder modification times last, because adding a file changes them.
     for task in snapshot.tasks(Action.FOLDER):
         with noting_failure(task.path, failures=[]), target.entry(task.path) as folder:
             restore(folder, Attributes(task.entry.modified_ns))
@@ -128,7 +129,7 @@ def _write_files(snapshot: Snapshot, index: Index, writer: BatchWriter, outcome:
 
 
 def _results(pool: ThreadPoolExecutor, writer: BatchWriter, batches: Iterator[Batch]) -> Iterator[BatchResult]:
-    """Yield the result of each batch. Unlike `pool.map`, hold only a few batches in memory."""
+    """Yield the result of each batch. Unlike `pool.map`, this only keeps a few batches in memory."""
     running: set[Future[BatchResult]] = set()
     for batch in batches:
         if len(running) == THREADS:

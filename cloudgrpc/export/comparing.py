@@ -1,4 +1,4 @@
-"""Decide whether a file in the export's folder is a version of the drive."""
+"""Check whether a file in the export folder matches a version stored on the server."""
 
 from __future__ import annotations
 
@@ -17,12 +17,18 @@ if TYPE_CHECKING:
 
 
 def stamp_of(file: StoredEntry, state: os.stat_result) -> str:
-    """Return what must stay the same for a file to be skipped. The disk's time is apart, because FAT rounds it."""
+    """Return a token that must be unchanged for the file to be skipped.
+
+    The modification time on disk is included separately from the stored one, because FAT rounds it.
+    """
     return f"{file.modified_ns} {file.mode} {stat.S_IFMT(state.st_mode)} {state.st_size} {state.st_mtime_ns}"
 
 
 def becomes_link(target: Target, task: Task) -> bool:
-    """Return whether a file is a link that stays in its account's folder. Any other link becomes a small text file."""
+    """Return whether the file is exported as a symlink, which must point inside its account's folder.
+
+    Any other symlink is exported as a small text file.
+    """
     link_target = task.entry.link_target
     if not link_target or target.rules.is_portable:
         return False
@@ -30,7 +36,7 @@ def becomes_link(target: Target, task: Task) -> bool:
 
 
 def holds_content(target: Target, path: str, task: Task, keys: ContentKeys) -> bool:
-    """Read what lies at a path, and return whether it is the content of the task's file."""
+    """Read the entry at `path` and return whether its content matches the task's file."""
     try:
         with target.entry(path) as present:
             if becomes_link(target, task):

@@ -1,7 +1,7 @@
-"""Load the best state of the metadata that some disks still give, and note what may be missing from it.
+"""Load the most complete metadata available from a set of disks, and record what may be missing.
 
-Unlike a restore, an export can use a state that never existed. So it reads on past a damaged part of the change log,
-and makes do with the log alone if no full backup is left.
+Unlike a restore, an export can use a state that never actually existed. It therefore continues past damaged parts of
+the change log, and uses the log alone if there's no full backup left.
 """
 
 from __future__ import annotations
@@ -30,32 +30,32 @@ if TYPE_CHECKING:
 
 @dataclass
 class DiskMetadata:
-    """`position` and `node_ids` come from the last file that was applied."""
+    """Metadata loaded from the disks. `position` and `node_ids` come from the last file applied."""
 
     snapshot: Snapshot
     position: str
     node_ids: list[str]
     gaps: list[Gap] = field(default_factory=list)
-    # A disk has pieces that are damaged, or that no key opens.
+    # True if a disk has backup pieces that are damaged or can't be decrypted with any key.
     has_suspects: bool = False
     repaired_keys: int = 0
 
 
 class MetadataLoader:
-    """`file` is a temporary file. The snapshot stays open as long as `stack`."""
+    """Loads metadata from backups, using the temporary `file`. The snapshot stays open until `stack` closes."""
 
     def __init__(self, reader: BackupReader, keyring: Keyring, file: BinaryIO, stack: ExitStack) -> None:
         self._reader = reader
         self._key_repair = BackupKeyRepair(reader, keyring)
         self._file = file
         self._open_snapshot = stack.enter_context(ExitStack())
-        # The newest backup that could be read, but that lacks rows.
+        # The newest backup that is readable but has missing rows.
         self._inconsistent: StoredBackup | None = None
 
     async def load(self) -> DiskMetadata:
-        """Raises: ExportFailed, LocalFile, OSError."""
+        """Load the most complete metadata available. Raises: ExportFailed, LocalFile, OSError."""
         first_search = await self._reader.find()
-        # A merge during the search looks like a gap.
+        # A merge that happens during the search looks like a gap, so search again.
         found = await self._reader.find() if any(one.gap for one in first_search.backups) else first_search
         found, backup, snapshot = await self._load_newest_intact(found)
 
@@ -80,10 +80,10 @@ class MetadataLoader:
         return metadata
 
     async def _load_newest_intact(self, found: Found) -> tuple[Found, StoredBackup | None, Snapshot | None]:
-        """Return the last search, and the newest restore point that is readable and consistent, with its snapshot.
+        """Return the last search result, the newest readable and consistent restore point, and its snapshot.
 
-        Each failure is followed by a new search. That finds a way around a damaged piece, and also finds the segment
-        into which a running gateway has just merged the ones that have vanished.
+        The search is repeated after each failed read. This finds a way around a damaged piece, and also finds the new
+        segment if a running gateway has just merged the ones that disappeared.
         """
         failed: list[list[str]] = []
         while backup := next((way for way in _ways(found) if _file_names(way) not in failed), None):
@@ -99,13 +99,16 @@ class MetadataLoader:
         return found, None, None
 
     async def _list_log(self, found: Found) -> list[SealedFile]:
-        """Return the segments up to the end of the log, oldest first, whether or not they connect."""
+        """Return the segments up to the end of the log, oldest first, even if there are gaps between them."""
         if found.backups:
             return [*found.backups[0].segments, *found.backups[0].after_gap]
         return sorted((await self._reader.segments.find()).files, key=lambda segment: segment.end)
 
     async def _salvage(self, start: StoredBackup | None, later: list[SealedFile]) -> DiskMetadata | None:
-        """Apply every readable segment of `later` to a restore point, or to nothing. Return None if nothing is left."""
+        """Apply every readable segment in `later` to the restore point, or to an empty state if there is none.
+
+        Return None if nothing can be salvaged.
+        """
         if not (start or later):
             return None
         skipped: list[SealedFile] = []
@@ -113,7 +116,7 @@ class MetadataLoader:
         try:
             snapshot = await self._load(self._reader.salvaged(segments, start.base if start else None, skipped))
         except BackupUnreadable:
-            # A newer release may have written it, which the admin must be told.
+            # The backup may have been written by a newer release, and the admin needs to know that.
             if len(skipped) < len(segments):
                 raise
             return None
@@ -137,13 +140,13 @@ class MetadataLoader:
         return DiskMetadata(snapshot, position, last.manifest.node_ids, gaps)
 
     async def _load(self, pieces: AsyncIterator[bytes]) -> Snapshot:
-        """Load a backup in place of the last one. Raises: BackupUnreadable."""
+        """Load a backup, replacing the previously loaded one. Raises: BackupUnreadable."""
         self._open_snapshot.close()
         await spool.receive(self._file, self._key_repair.repaired(pieces))
         snapshot = self._open_snapshot.enter_context(loaded(self._file))
         if not snapshot.has_duplicate_names():
             return snapshot
-        # One file would overwrite the other.
+        # Rename files that have the same name, or one would overwrite the other.
         self._open_snapshot.close()
         with spool.opened(self._reader.folder) as renamed:
             await spool.receive(renamed, rename_duplicates(self._file))

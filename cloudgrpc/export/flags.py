@@ -1,4 +1,4 @@
-"""Define the flags of `cloudgrpc export`, without importing its steps."""
+"""Command-line flags for `cloudgrpc export`, defined without importing the export code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Find the secrets with which an export opens a drive: those of this machine, or those in a recovery kit."""
+"""Load the secrets that an export needs, either from this machine or from a recovery kit."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ def of_machine(config: Config) -> DriveSecrets:
 
 
 def of_kit(kit: Path | None, node_folders: Sequence[Path]) -> DriveSecrets:
-    """Open a kit file, or else ask for the code of the sealed kit in the nodes' folders. Raises: as `open_kit`."""
+    """Read the secrets from a recovery kit file, or from the sealed kit in the nodes' folders.
+
+    For a sealed kit, prompt for the recovery code. Raises: the same as `open_kit`.
+    """
     return read_secrets(recovery_kit.open_kit(kit) if kit else recovery_kit.open_newest(node_folders))
 
 

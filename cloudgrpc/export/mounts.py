@@ -1,6 +1,6 @@
-"""Refuse a target whose disk is not mounted, because the unencrypted copy would fill the system's disk instead.
+"""Reject a target whose disk isn't mounted, because the unencrypted copy would fill the system disk instead.
 
-/etc/fstab names some disks. For those that are mounted by hand, each export remembers its mount point.
+Some disks are listed in /etc/fstab. To cover disks that are mounted manually, each export remembers its mount point.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from cloudgrpc.trust import private_files
 
 RECORD = "export-disks.json"
 
-# Windows will read a disk or share of these types, although Linux may allow more names on it.
+# Disks and network shares of these types will be read by Windows, even though Linux may allow more file names on them.
 WINDOWS_TYPES = disks.FOREIGN_TYPES | {"cifs", "smb3"}
 
 
 def check_mounted(folder: Path) -> None:
-    """Raise ExportFailed if the folder is on a disk that is absent, or if the folder above it does not exist."""
+    """Raise ExportFailed if the folder's disk isn't mounted or its parent folder doesn't exist."""
     absent = [point for point in _remembered() if folder.is_relative_to(point) and not os.path.ismount(point)]
     expected = disks.missing_mount(folder) if disks.MOUNTS.exists() else None
     if point := next(iter(absent), expected):
@@ -37,7 +37,7 @@ def check_mounted(folder: Path) -> None:
 
 
 def remember(folder: Path) -> None:
-    """Note the mount point of a folder, if the user has a home that can be written."""
+    """Record the folder's mount point, if the user has a writable home directory."""
     point = next(path for path in (folder, *folder.parents) if os.path.ismount(path))
     points = _remembered()
     if point != Path(folder.anchor) and str(point) not in points:
@@ -47,7 +47,7 @@ def remember(folder: Path) -> None:
 
 
 def describe_disk(folder: Path) -> list[str]:
-    """Return a line that says which disk a folder is on, if the system tells."""
+    """Return a line describing which disk the folder is on, if the system provides that information."""
     if not disks.MOUNTS.exists():
         return []
     if is_on_system_disk(folder):

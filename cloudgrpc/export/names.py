@@ -1,6 +1,7 @@
-"""Give each entry of a folder a name that the target's disk can hold.
+"""Give each entry in a folder a name that's valid on the target disk.
 
-The shell skips what a disk cannot hold. An export must save everything, so it renames by the same rules instead.
+The shell skips files whose names a disk doesn't support. An export must save everything, so it applies the same rules
+but renames the files instead.
 """
 
 from __future__ import annotations
@@ -15,22 +16,25 @@ from cloudgrpc.core.files.paths import ENDING_LETTERS, NAME_BYTES, free_name, wi
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# A changed name leaves this many bytes free for a number such as " (2)".
+# Bytes reserved in a changed name for a suffix such as " (2)".
 NUMBER_BYTES = 10
 
-# FAT and NTFS give files second names such as PROGRA~1, and writing to one would replace that file.
+# FAT and NTFS give files short aliases such as PROGRA~1, and writing to an alias would overwrite that file.
 SHORT_NAME = re.compile(r"(?=[^.]{3,8}(\.|$))[^.]{1,6}~\d+(\.[^.]{1,3})?")
 
 
 @dataclass(frozen=True)
 class NameRules:
-    """The limits of a disk. `is_portable`: names must suit Windows, and must differ in more than their case."""
+    """A disk's naming limits. With `is_portable`, names must be valid on Windows and differ by more than case."""
 
     is_portable: bool
     max_bytes: int = NAME_BYTES
 
     def substitutes(self, names: Sequence[str]) -> dict[str, str]:
-        """Return a free name for each of a folder's names that cannot stay. Of two twins, the first keeps its name."""
+        """Map each name in a folder that can't be kept to an unused replacement.
+
+        If two names collide, the first is kept.
+        """
         key = folded if self.is_portable else str
         taken = set()
         unfit = []
@@ -50,7 +54,7 @@ class NameRules:
         return substitutes
 
     def fitted(self, name: str) -> str:
-        """Return the nearest name that the disk allows. It never leads to another folder."""
+        """Return the closest name that the disk allows. The result never points to another folder."""
         name = without_controls(name).replace("/", "_")
         if name in {"", ".", ".."}:
             return f"{name}_"
@@ -66,7 +70,7 @@ class NameRules:
 
 
 def _shortened(name: str, max_bytes: int) -> str:
-    """Cut a name that is too long before its extension, and mark the cut with an underscore."""
+    """Truncate an overlong name before its extension, marking the cut with an underscore."""
     if len(name.encode()) <= max_bytes:
         return name
     extension = name.rpartition(".")[2]

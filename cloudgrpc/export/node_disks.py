@@ -1,4 +1,6 @@
-"""Read a drive from the folders of its nodes, without a gateway or a database, and without writing to them."""
+"""Read a server's files directly from its nodes' folders, without a gateway or database. The folders are never
+modified.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +31,15 @@ if TYPE_CHECKING:
 
 PREFIX = "node_storage_"
 
-# From /media, the node of a system's disk is this deep: USER/DISK/var/lib/cloudgrpc/cloudgrpc-data/node_storage_ID.
+# The depth below /media of a node on a system disk: USER/DISK/var/lib/cloudgrpc/cloudgrpc-data/node_storage_ID.
 MAX_DEPTH = 7
 
 
 def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Path]:
-    """Return the nodes' folders in or below these places. Raises: ExportFailed if a place has none that is readable."""
+    """Return the node folders in or below the given paths.
+
+    Raises: ExportFailed if a path has no readable node folder.
+    """
     folders = []
     for place in places:
         closed: list[Path] = []
@@ -54,12 +59,12 @@ def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Pa
 
 
 def is_node_folder(folder: Path) -> bool:
-    """Recognise a node's folder by its name, or by its contents if somebody has renamed it."""
+    """Recognise a node folder by its name, or by its contents if it has been renamed."""
     return folder.name.startswith(PREFIX) or all(os.path.lexists(folder / name) for name in ("identity.json", "ff"))
 
 
 def _folders_below(folder: Path, depth: int, closed: list[Path]) -> Iterator[Path]:
-    """Yield the nodes' folders, and add the folders that this user may not read to `closed`."""
+    """Yield node folders, and append any folders that this user isn't allowed to read to `closed`."""
     try:
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
@@ -72,14 +77,14 @@ def _folders_below(folder: Path, depth: int, closed: list[Path]) -> Iterator[Pat
     elif depth:
         for name, entry in sorted(entries.items()):
             is_exported = STATE in entries and ("@" in name or name in {EARLIER, INCOMPLETE})
-            # In a data folder, the node of another disk is a link.
+            # In a data folder, a node on another disk appears as a symlink.
             may_hold_node = name.startswith(PREFIX) or entry.is_dir(follow_symlinks=False)
             if may_hold_node and not is_exported:
                 yield from _folders_below(Path(os.path.realpath(entry.path)), depth - 1, closed)
 
 
 class NodeDisks:
-    """The Source for the disks of a drive. Raises: ExportFailed if they all belong to another installation."""
+    """A Source that reads a server's disks. Raises: ExportFailed if they all belong to another installation."""
 
     def __init__(self, folders: Sequence[Path], secrets: DriveSecrets, scratch_folder: Path) -> None:
         self.master_keys = secrets.master_keys
@@ -113,14 +118,14 @@ class NodeDisks:
         return metadata.snapshot
 
     def announce(self, owners: Sequence[Owner]) -> None:
-        """Do nothing, because no gateway is there to tell anybody."""
+        """Do nothing, because there's no gateway to notify anyone."""
 
     def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
         for request in requests:
             yield self._first_intact(request)
 
     def _first_intact(self, request: ChunkRequest) -> ChunkResult:
-        """Try every folder, because repair may have moved the chunk since the backup."""
+        """Try every folder, because a repair may have moved the chunk since the backup."""
         error_code = ChunkMissing.code
         for reader in self._readers:
             try:
@@ -132,11 +137,14 @@ class NodeDisks:
         return error_code
 
     async def _stores(self) -> Sequence[ChunkStore]:
-        # The reader of backups never calls the methods that write.
+        # The backup reader never calls the write methods.
         return cast("Sequence[ChunkStore]", self._readers)
 
     def _note_missing_nodes(self, node_ids: Sequence[str]) -> None:
-        """Warn about the cluster's other nodes. A disk can't know that it was unplugged while they carried on."""
+        """Warn about cluster nodes that weren't read.
+
+        A disk has no way of knowing that it was unplugged while the other nodes kept running.
+        """
         self.nodes_missing = sorted(set(node_ids) - set(map(_node_id_of, self._readers)))
         if self.nodes_missing:
             self.warnings.append(

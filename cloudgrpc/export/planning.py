@@ -1,4 +1,6 @@
-"""Compare the drive with the export's folder, and list the work as tasks of the snapshot. This changes no file."""
+"""Compare the server's files with the export folder, and add the required tasks to the snapshot. No files are
+changed.
+"""
 
 from __future__ import annotations
 
@@ -24,13 +26,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.export.index import Index
     from cloudgrpc.meta.export.snapshot import Owner, Snapshot
 
-# A file takes about this much in the index and in its folder's listing.
+# The approximate space that a file uses in the index and in its folder's listing.
 OVERHEAD_BYTES = 512
 
 
 @dataclass
 class Plan:
-    """The sums of an export. A task is a file that must be written, moved or given its date."""
+    """The totals for an export. A task is a file that must be written, moved or have its timestamp set."""
 
     folders: dict[Owner, str]
     free_bytes: int
@@ -44,7 +46,7 @@ class Plan:
     renamed: int = 0
     obsolete: int = 0
 
-    # An earlier run wrote these folders for addresses that the drive no longer has.
+    # Folders that an earlier run wrote for email addresses that are no longer on the server.
     former_accounts: list[str] = field(default_factory=list)
 
     @property
@@ -76,7 +78,7 @@ class Planner:
         return self._plan
 
     def _account_folders(self) -> dict[Owner, str]:
-        """Name the folder of every account, so that no folder has the name of another account's file."""
+        """Choose a folder name for every account that doesn't collide with another account's JSON file."""
         rules = replace(self._target.rules, max_bytes=self._target.rules.max_bytes - len(SUFFIX))
         names = {}
         for owner in self._snapshot.owners():
@@ -104,7 +106,10 @@ class Planner:
     def _children(
         self, owner: Owner, folder_id: str, path: str, *, exists: bool
     ) -> Iterator[tuple[Task, os.stat_result | None]]:
-        """Yield each entry of a folder with the state of its counterpart on the disk, and note the rest as obsolete."""
+        """Yield a task for each entry in a folder, with the stat result of its counterpart on disk.
+
+        Anything else in the folder on disk is marked as obsolete.
+        """
         substitutes = self._target.rules.substitutes(self._snapshot.names_in(folder_id))
         self._plan.renamed += len(substitutes)
         self._show_progress()
@@ -137,7 +142,8 @@ class Planner:
             former_path = task.path
             self._show_progress()
         elif indexed and indexed.path != task.path and self._target.state_of(indexed.path):
-            # The folder of a former address stays as it is, so only a move within one folder saves the writing.
+            # The folder for a former email address is left untouched, so a file can only be moved instead of rewritten
+            # within the same account folder.
             is_same_folder = indexed.path.partition("/")[0] == task.path.partition("/")[0]
             former_path = indexed.path if is_same_folder else ""
         self._snapshot.add_task(Action.FILE, task._replace(former_path=former_path))
@@ -154,7 +160,7 @@ class Planner:
         self._plan.obsolete += 1
 
     def _partial_bytes(self) -> int:
-        """Return how much an interrupted run has written already."""
+        """Return the number of bytes already written by an interrupted run."""
         with suppress(OSError), self._target.folder(PARTIAL) as folder:
             return sum(path.lstat().st_size for path in folder.iterdir())
         return 0

@@ -1,4 +1,4 @@
-"""Word the plan and the outcome of an export, for people and as JSON."""
+"""Format the plan and outcome of an export, as text and as JSON."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def shortage(plan: Plan, folder: Path) -> str:
 
 
 def disk_fault(error: OSError | LocalFile, folder: Path) -> str:
-    """Word a failure of the target's disk. The error's own path would only name a descriptor."""
+    """Describe an error on the target disk. The error's own path isn't used, as it only names a descriptor."""
     cause = error if isinstance(error, OSError) else error.__cause__
     if isinstance(cause, OSError) and cause.errno in {errno.ENOSPC, errno.EDQUOT}:
         return tr("the disk containing {folder} is full; free up some space", folder=folder)
@@ -138,7 +138,7 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
 def document(
     plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str], source: Source
 ) -> dict[str, object]:
-    """Return the result for --json. `outcome` is None if the export has stopped after its plan."""
+    """Return the --json output. `outcome` is None if the export stopped after planning."""
     return {
         "moment": rfc3339(moment),
         "accounts": [owner.email for owner in plan.folders],

@@ -1,4 +1,4 @@
-"""Run `cloudgrpc export`: load the metadata, show the plan, ask, and write the files."""
+"""Run `cloudgrpc export`: load the metadata, show the plan, ask for confirmation and write the files."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
     from cloudgrpc.export.source import Source
     from cloudgrpc.meta.export.snapshot import Owner, Snapshot
 
-# Unlike /tmp, this folder is on a disk, so a large backup takes no memory there. SQLite chooses it, too.
+# Unlike /tmp, this folder is on disk, so a large backup doesn't use up memory. SQLite uses it too.
 LARGE_TEMPORARY_FILES = "/var/tmp"  # noqa: S108 - the file there has no name
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
-    # The command line has paused garbage collection for the imports, and an export can run for days.
+    # The CLI disabled garbage collection during imports, but an export can run for days.
     gc.enable()
     if args.kit and not args.sources:
         raise UsageWrong(reason=tr("--kit requires --from"))
@@ -77,7 +77,7 @@ def _from_disks(load: Callable[[], Config], folder: Path, args: argparse.Namespa
 
 
 def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome | None:
-    """Export from either source. Return None after a dry run, or if the operator declines."""
+    """Export from either source. Return None after a dry run, or if the admin declines."""
     with ExitStack() as stack:
         target = stack.enter_context(closing(Target(folder)))
         index = stack.enter_context(closing(Index(folder / INDEX)))
@@ -118,7 +118,7 @@ def _confirm(folder: Path) -> bool:
 
 
 def _load_snapshot(source: Source, stack: ExitStack) -> Snapshot:
-    """Return the drive's metadata, which stays open as long as the stack."""
+    """Return a snapshot of the server's metadata, which stays open until `stack` closes."""
     scratch = _scratch_folder()
     try:
         with tempfile.TemporaryFile(dir=scratch) as file:

@@ -1,4 +1,4 @@
-"""Read a running drive through its gateway, with the secrets of the gateway's machine."""
+"""Read a running server's files through its gateway, using the secrets on the gateway's machine."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
 
 class RunningDrive:
-    """The Source for a drive whose gateway runs here. `is_installed`: root exports the drive that `setup` manages."""
+    """A Source that reads from a gateway running on this machine.
+
+    `is_installed` means that root is exporting the installation managed by `setup`.
+    """
 
     def __init__(self, load: Callable[[], Config], *, is_installed: bool) -> None:
         self.warnings: list[str] = []
@@ -47,10 +50,10 @@ class RunningDrive:
         self._client = AdminClient(self._gateway, key)
 
     def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
-        # This call tells nobody. It fails early if the secrets belong to another drive.
+        # This call doesn't notify anyone. It's here to fail early if the secrets belong to another server.
         self._client.announce_export(self._proof, user_ids=[])
 
-        # Files that are deleted meanwhile stay readable for the grace period, unless their nodes are full.
+        # Files deleted during the export stay readable for the grace period, unless their nodes are full.
         seal = Seal()
         for piece in self._client.backup(is_temporary=True):
             seal.update(piece)
@@ -74,7 +77,7 @@ class RunningDrive:
                     yield error.code
 
     def note_success(self, folder: Path) -> None:
-        """Postpone the warning about the nightly export, if that goes to this folder."""
+        """Postpone the warning about the nightly export, if the nightly export writes to this folder."""
         with self._as_gateway():
             nightly = schedule.read(self._data_folder)
             if nightly and nightly.folder == str(folder):
@@ -86,6 +89,9 @@ class RunningDrive:
 
 @contextmanager
 def _as_service() -> Iterator[None]:
-    """Act as the services' user in its home. The rest of the export stays root, who can write to any disk."""
+    """Temporarily run as the service user, in its home directory.
+
+    The rest of the export runs as root, so that it can write to any disk.
+    """
     with chdir(service_user.HOME), service_user.as_user():
         yield

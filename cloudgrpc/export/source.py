@@ -1,4 +1,4 @@
-"""Define what an export needs of a drive, whether it is running or has left only its disks."""
+"""The interface that an export reads from, whether the server is running or only its disks are left."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.meta.export.snapshot import Owner, Snapshot, StoredEntry, StoredExtent
 
-    # This is the plain content of a chunk, or the code of the error that made it unreadable.
+    # A chunk's plaintext, or the code of the error that made it unreadable.
     ChunkResult = Sequence[memoryview] | str
 
 
@@ -29,7 +29,7 @@ class ChunkRequest:
     seal: Seal | None
 
     def decrypt(self, chunk: Chunk) -> Sequence[memoryview]:
-        """Return the plain content of a stored copy. Raises: ChunkCorrupt."""
+        """Return the plaintext of a stored chunk. Raises: ChunkCorrupt."""
         if self.seal is None or not self.extent.is_sealed:
             return [memoryview(chunk.data)]
         return sealed.opened(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
@@ -37,7 +37,7 @@ class ChunkRequest:
 
 @dataclass(frozen=True)
 class Gap:
-    """A period whose changes could not all be read. None stands for an open end."""
+    """A period in which some changes couldn't be read. None means that end is unbounded."""
 
     since_at: int | None
     until_at: int | None
@@ -46,27 +46,27 @@ class Gap:
 class Source(Protocol):
     master_keys: MasterKeys
 
-    # These sentences say why the metadata may not be the newest.
+    # Messages explaining why the metadata may be out of date.
     warnings: list[str]
 
-    # The periods whose changes the metadata is known to lack.
+    # Periods whose changes are known to be missing from the metadata.
     gaps: list[Gap]
 
-    # The nodes whose disks weren't read, and which may have later metadata.
+    # Nodes whose disks weren't read and may have newer metadata.
     nodes_missing: list[str]
 
     def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
-        """Return the metadata, which stays open as long as `stack`. `file` is an empty temporary file."""
+        """Return the metadata, which stays open until `stack` closes. `file` is an empty temporary file."""
 
     def announce(self, owners: Sequence[Owner]) -> None:
-        """Tell these people that their files are copied, if the drive can still tell anybody."""
+        """Notify these owners that their files are being copied, if the server can still send notifications."""
 
     def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
-        """Yield a result for each request in order, after trying all copies. Several threads may call this."""
+        """Yield a result for each request, in order, after trying all copies. This must be thread-safe."""
 
 
 class ContentKeys:
-    """Decrypts the keys and digests of files. Both methods raise MasterKeyMissing and KeyDamaged."""
+    """Decrypts file keys and digests. Both methods can raise MasterKeyMissing and KeyDamaged."""
 
     def __init__(self, master_keys: MasterKeys, owners: Sequence[Owner]) -> None:
         self._keyring = Keyring(master_keys.keys, master_keys.current)

@@ -1,13 +1,13 @@
-"""Work inside an export's folder without ever leaving it, and without destroying anything in it.
+"""Operate on an export folder without ever escaping from it or destroying anything in it.
 
-    ADDRESS/, ADDRESS.json    the current files of an account, and its albums and marks
-    earlier/DATE/ADDRESS/     what the run of that date replaced, or no longer found in the drive
+    ADDRESS/, ADDRESS.json    an account's current files, and its albums, captions and favourites
+    earlier/DATE/ADDRESS/     files that the run on that date replaced, or found were gone from the drive
     incomplete/ADDRESS/       the readable parts of damaged files
-    .cloudgrpc-export/        the index, and the partial files
+    .cloudgrpc-export/        the index and the partial files
 
-Each folder is opened relative to its parent and without following a link (openat with O_NOFOLLOW). On Linux, files are
-then named through that descriptor. So no link leads outside, no path is too long, and a disk that is pulled out gives
-errors instead of exposing the folder below its mount point.
+Each folder is opened relative to its parent, without following symlinks (openat with O_NOFOLLOW). On Linux, files are
+then accessed through that descriptor. As a result, symlinks can't lead outside the folder, paths can't get too long,
+and unplugging the disk causes errors instead of exposing the folder under its mount point.
 """
 
 from __future__ import annotations
@@ -42,16 +42,16 @@ FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 
 
 class Target:
-    """The folder of an export, locked against other exports. Nothing in it changes before `prepare`.
+    """An export folder, locked against other exports. Nothing in it changes until `prepare` is called.
 
-    Paths are relative to the folder, with "/" between their names. Methods raise OSError.
+    Paths are relative to the folder and use "/" as the separator. Methods raise OSError.
     """
 
     def __init__(self, root: Path) -> None:
         self.root = root
         self._descriptor: int | None = None
         self._new_owner: tuple[int, int] | None = None
-        # One thread must not remove an empty dated folder into which another is about to move a file.
+        # Stops one thread from removing an empty dated folder just as another is about to move a file into it.
         self._dated_folder_lock = threading.Lock()
         self._has_descriptor_paths = files.OWN_DESCRIPTORS.is_dir()
         self._existing = root if root.exists() else root.parent
@@ -67,7 +67,7 @@ class Target:
         return shutil.disk_usage(self._existing).free
 
     def prepare(self) -> None:
-        """Create the folder. Under sudo it belongs to the person who typed the command, so that she can open it."""
+        """Create the folder. Under sudo, make the invoking user its owner so that they can open it."""
         if self._descriptor is None:
             self.root.mkdir(mode=0o700)
             with suppress(OSError, KeyError, ValueError):
@@ -82,7 +82,10 @@ class Target:
 
     @contextmanager
     def folder(self, path: str, *, create: bool = False) -> Iterator[Path]:
-        """Open a folder, and yield a path to it that is valid during the block. Only its owner may enter a new one."""
+        """Open a folder and yield a path to it that's valid inside the block.
+
+        Newly created folders are only accessible to their owner.
+        """
         if self._descriptor is None:
             raise FileNotFoundError(path)
         descriptor = os.dup(self._descriptor)
@@ -97,13 +100,13 @@ class Target:
 
     @contextmanager
     def entry(self, path: str, *, create: bool = False) -> Iterator[Path]:
-        """Do as `folder` for the folder that holds an entry, but yield the path to the entry."""
+        """Open an entry's parent folder as `folder` does, and yield the path to the entry."""
         parent, _, name = path.rpartition("/")
         with self.folder(parent, create=create) as folder:
             yield folder / name
 
     def state_of(self, path: str) -> os.stat_result | None:
-        """Return the size, time and kind of an entry, or None if it cannot be reached."""
+        """Return an entry's lstat result, or None if it can't be accessed."""
         try:
             with self.entry(path) as entry:
                 return entry.lstat()
@@ -120,13 +123,14 @@ class Target:
             if not os.path.lexists(present):
                 return
             with self._dated_folder_lock, self.entry(f"{self.dated_folder}/{path}", create=True) as kept:
-                # A disk may take two names for one that NameRules tells apart, and a rename would replace the first.
+                # The disk may treat two names as the same even though NameRules doesn't, and the rename would then
+                # overwrite the first file.
                 name = _unused(kept.name, lambda candidate: os.path.lexists(kept.parent / candidate))
                 present.rename(kept.parent / name)
                 flushing.flush_folder(kept.parent)
 
     def take_back(self, former_path: str, destination: Path) -> None:
-        """Move a file that this run has set aside to its new place, and remove the folders that become empty."""
+        """Move a file that this run archived to its new location, and remove any folders left empty."""
         path = f"{self.dated_folder}/{former_path}"
         with self.entry(path) as kept:
             kept.rename(destination)
@@ -136,7 +140,7 @@ class Target:
                     folder.rmdir()
 
     def adopt(self, descriptor: int) -> None:
-        """Give what root has created to the owner of the export's folder, where the disk knows owners."""
+        """Transfer a file or folder created by root to the export folder's owner, if the disk supports owners."""
         if self._new_owner:
             with suppress(OSError):
                 os.fchown(descriptor, *self._new_owner)
@@ -163,7 +167,7 @@ class Target:
         state = os.fstat(self._descriptor)
         if os.geteuid() == 0 and state.st_uid != 0:
             self._new_owner = (state.st_uid, state.st_gid)
-        # Some network file systems cannot lock a folder. Partial files have locks of their own.
+        # Some network file systems can't lock a folder. Partial files have their own locks.
         with suppress(OSError):
             try:
                 fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -1,7 +1,8 @@
-"""Write a batch of files into the export's folder.
+"""Write a batch of files to the export folder.
 
-Each file is written as a partial file, verified by its digest and flushed. Only then does the file at its path move to
-the dated folder, and the new one get the name. A crash at any point therefore loses neither content.
+Each file is written as a partial file, verified against its digest and flushed. Only then is the existing file at that
+path moved to the dated folder and the new file renamed into place. This way, a crash at any point can't lose either
+version.
 """
 
 from __future__ import annotations
@@ -37,16 +38,16 @@ if TYPE_CHECKING:
 
     Batch = Sequence[tuple[Task, list[StoredExtent]]]
 
-# These errors concern the whole disk, so they end the export. Any other error fails only one file.
+# Errors that affect the whole disk, and so abort the export. Any other error only fails one file.
 FATAL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EIO, errno.ENOTCONN, errno.ENODEV})
 
-# After these errors, waiting brings no chunk back.
+# Errors that mean a chunk is lost, so waiting won't help.
 LOSSES = frozenset({ChunkMissing.code, ChunkCorrupt.code})
 
 
 @dataclass(frozen=True)
 class Failure:
-    """A file that was not exported, with an error's code. `salvaged` is the path of its readable parts, if any."""
+    """A file that wasn't exported, and its error code. `salvaged` is the path to its readable parts, if any."""
 
     path: str
     code: str
@@ -64,7 +65,10 @@ class BatchResult:
 
 @dataclass
 class _Transfer:
-    """A partial file, and the chunks that it still needs. `gap_bytes` are unreadable, and follow what was written."""
+    """A partial file and the chunks it still needs.
+
+    `gap_bytes` is the number of unreadable bytes that follow the data written so far.
+    """
 
     task: Task
     digest: str
@@ -74,7 +78,10 @@ class _Transfer:
     gap_bytes: int = 0
 
     def fill_gap(self) -> None:
-        """Write zeros for the unreadable bytes. This waits for readable ones, so a wholly lost file costs nothing."""
+        """Write zeros in place of the unreadable bytes.
+
+        This is deferred until readable data follows, so a completely lost file costs nothing.
+        """
         while self.gap_bytes:
             length = min(self.gap_bytes, WRITE_BYTES)
             self.part.write(memoryview(bytes(length)))
@@ -83,7 +90,7 @@ class _Transfer:
 
 @contextmanager
 def noting_failure(path: str, failures: list[Failure]) -> Iterator[None]:
-    """Add an error that concerns only this path to the list, instead of raising it."""
+    """Append errors that only affect this path to `failures` instead of raising them."""
     try:
         yield
     except (KeyDamaged, MasterKeyMissing) as error:
@@ -99,7 +106,7 @@ def partial_name(target: Target, task: Task) -> str:
 
 
 class BatchWriter:
-    """Several threads may write batches at once. Setting `cancelled` interrupts them at their next chunk."""
+    """Writes batches, and is thread-safe. Setting `cancelled` interrupts each thread at its next chunk."""
 
     def __init__(self, source: Source, target: Target, keys: ContentKeys, meter: Meter) -> None:
         self.cancelled = threading.Event()
@@ -109,10 +116,14 @@ class BatchWriter:
         self._meter = meter
 
     def write(self, batch: Batch) -> BatchResult:
-        """Bring these files up to date. Raises: OSError and LocalFile for the disk, and the gateway's errors."""
+        """Bring the files in the batch up to date.
+
+        Raises: OSError and LocalFile for disk errors, and any error from the gateway.
+        """
         result = BatchResult()
         resumed = self._attempt(batch, result)
-        # A power failure can leave wrong bytes in a partial file. Such a file is now empty, and gets a second attempt.
+        # A power failure can leave corrupt data in a partial file. Any such file has now been emptied, so try it once
+        # more.
         self._attempt([(task, extents) for task, extents in batch if task.path in resumed], result)
         for path in {file.path.rpartition("/")[0] for file in result.done}:
             with self._target.folder(path) as folder:
@@ -122,12 +133,12 @@ class BatchWriter:
         return result
 
     def _attempt(self, batch: Batch, result: BatchResult) -> set[str]:
-        """Write the files, and return the paths of those that were continued from a spoiled partial file."""
+        """Write the files, and return the paths of any that were resumed from a corrupt partial file."""
         with self._target.folder(PARTIAL) as folder, ExitStack() as parts:
             transfers = []
             for task, extents in batch:
                 if not task.entry.has_version_row:
-                    # Only a salvaged snapshot has files without their version.
+                    # A file's version row can only be missing in a salvaged snapshot.
                     result.failures.append(Failure(task.path, BackupUnreadable.code))
                     continue
                 with noting_failure(task.path, result.failures):
@@ -155,7 +166,7 @@ class BatchWriter:
             return spoiled
 
     def _finish_without_chunks(self, task: Task) -> bool:
-        """Finish a file that is a link, or whose content the target has already. Return False for any other."""
+        """Finish a file that's a symlink or whose content is already on the target. Otherwise return False."""
         target = self._target
         is_link = becomes_link(target, task)
         if not (task.former_path or is_link):
@@ -174,14 +185,14 @@ class BatchWriter:
             if is_link:
                 restore(destination, _attributes(task.entry))
                 return True
-            # Setting a mode by name would follow a link that somebody has just put there.
+            # Use a descriptor, because setting the mode by path would follow a symlink that someone has just put there.
             descriptor = os.open(destination, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
             restore(descriptor, _attributes(task.entry))
             os.close(descriptor)
         return True
 
     def _begin(self, task: Task, extents: list[StoredExtent], part: PartialFile) -> _Transfer:
-        """Keep the whole chunks that an interrupted run has written, and request the others."""
+        """Keep the complete chunks written by an interrupted run, and request the rest."""
         seal = self._keys.seal(task.account_id, task.entry)
         requests: list[ChunkRequest] = []
         kept_bytes = 0
@@ -196,7 +207,7 @@ class BatchWriter:
         return _Transfer(task, self._keys.digest(task.account_id, task.entry), part, requests)
 
     def _receive_all(self, transfers: list[_Transfer], failures: list[Failure]) -> list[_Transfer]:
-        """Fill the partial files from one stream of chunks, and return those that the disk has taken."""
+        """Fill the partial files from a single chunk stream, and return the transfers that the disk accepted."""
         received = []
         requests = [request for transfer in transfers for request in transfer.requests]
         with closing(self._source.read(requests)) as chunks:
@@ -209,11 +220,12 @@ class BatchWriter:
                     self._target.adopt(transfer.part.handle)
                     received.append(transfer)
                     continue
-                # The disk has refused the file, as FAT does at 4 GB. The next file's chunks follow the rest of its own.
+                # The disk rejected the file, as FAT does at 4 GB. Skip its remaining chunks to reach those of the next
+                # file.
                 transfer.part.start_over()
                 for request, _ in own_chunks:
                     self._meter.kept(request.extent.length)
-            # Reading the stream's end lets the gateway count the call as finished instead of cancelled.
+            # Read to the end of the stream, so that the gateway counts the call as finished rather than cancelled.
             next(chunks, None)
         return received
 
@@ -230,10 +242,10 @@ class BatchWriter:
         self._meter.moved(length)
 
     def _finish(self, transfer: _Transfer, result: BatchResult) -> None:
-        """Give a flushed partial file its name if it is intact, and else report it."""
+        """Rename a flushed partial file into place if it's intact. Otherwise record a failure."""
         task = transfer.task
         part = transfer.part
-        # A digest that only a client has claimed may be wrong. The encryption has still authenticated every chunk.
+        # A digest that was only reported by a client may be wrong. The encryption has still authenticated every chunk.
         is_verified = part.checksum == transfer.digest or bool(task.entry.claimed_by)
         if transfer.error_code or not is_verified or part.size != task.entry.size_bytes:
             code = transfer.error_code or ChunkCorrupt.code
@@ -245,7 +257,7 @@ class BatchWriter:
         result.written_bytes += part.size
 
     def _salvage(self, transfer: _Transfer, code: str) -> str:
-        """Keep the readable parts of a damaged file, because a video with a gap still plays. Return the path or ""."""
+        """Keep the readable parts of a damaged file, since a video with a gap still plays. Return the path or ""."""
         part = transfer.part
         if code not in LOSSES or not part.size:
             part.start_over()
@@ -273,6 +285,6 @@ class BatchWriter:
 
 
 def _attributes(file: StoredEntry) -> Attributes:
-    """Return a file's time and mode. The owner of the copy can always read it, and nobody else can change it."""
+    """Return a file's time and mode, adjusted so that the owner can always read it and no one else can write."""
     mode = None if file.mode is None else (file.mode & 0o755) | 0o400
     return Attributes(file.modified_ns, mode)

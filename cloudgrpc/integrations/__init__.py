@@ -1,1 +1,1 @@
-"""Clients of external services: the mail server and the payment provider Campay."""
+"""Clients for external services: the mail server and the payment provider Campay."""

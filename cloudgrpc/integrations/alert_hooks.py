@@ -1,4 +1,4 @@
-"""Call the operator's webhook, watcher and SMS service. Their addresses are secrets, so no message quotes them."""
+"""Call the admin's webhook, uptime monitor and SMS provider. Their URLs are secret, so messages never include them."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 10.0
 
-# This stays below the 4,096 that ntfy and Telegram accept.
+# Safely below the limit of 4,096 in ntfy and Telegram.
 MAX_BYTES = 3500
 
-# The rest of a longer answer is not read. The longest useful answer holds a token of a few KiB.
+# Anything beyond this isn't read. The longest useful response contains a token of a few KiB.
 MAX_ANSWER_BYTES = 16 << 10
 
 
 @dataclass(frozen=True)
 class Answer:
-    """The HTTP status of an answer, and the beginning of its body."""
+    """The status of an HTTP response and the start of its body."""
 
     status: int
     text: str
@@ -48,7 +48,7 @@ def post(settings: Alerts, subject: str, text: str) -> None:
 
 
 def ping(settings: Alerts) -> None:
-    """Tell the outside watcher that the drive lives. This blocks. Raises: AlertNotSent."""
+    """Tell the external monitor that the server is up. This blocks. Raises: AlertNotSent."""
     _call("GET", settings.ping_url, "[alerts] ping_url")
 
 
@@ -59,14 +59,14 @@ def _call(method: str, url: str, setting: str, **body: Any) -> None:
 
 
 def exchange(method: str, url: str, setting: str, **options: Any) -> Answer:
-    """Send a request, and return its answer with any status. This blocks.
+    """Send a request and return the response, whatever its status. This blocks.
 
-    `options` are those of `requests.request`. Raises: AlertNotSent if no answer arrives; it names `setting`.
+    `options` are passed to `requests.request`. Raises: AlertNotSent, naming `setting`, if there's no response.
     """
     try:
         with requests.request(method, url, timeout=TIMEOUT_S, allow_redirects=False, stream=True, **options) as reply:
             body = b""
-            # The status has arrived, so a broken body must not make the caller send, and pay for, an SMS again.
+            # We already have the status, so a broken body mustn't make the caller resend an SMS and pay for it twice.
             with suppress(requests.RequestException):
                 for piece in reply.iter_content(MAX_ANSWER_BYTES):
                     body += piece

@@ -1,6 +1,6 @@
-"""A connection that another thread can end at any moment, except during name resolution.
+"""A connection that another thread can abort at any time, except during name resolution.
 
-A socket's own timeout starts again with every byte, so it cannot limit a whole exchange.
+A socket's own timeout restarts with every byte, so it can't enforce a deadline for a whole request.
 """
 
 from __future__ import annotations
@@ -12,24 +12,24 @@ import time
 
 
 class CancellableSocket:
-    """Opens one connection at a time, which `cut` can end.
+    """Opens one connection at a time, which `cut` can abort.
 
-    `timeout_s` limits connecting, and then each read and write.
+    `timeout_s` applies to connecting, and then to each read and write.
     """
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
-        # This says why the connection was ended.
+        # Why the connection was aborted.
         self.cut_for = ""
         self._lock = threading.Lock()
-        # This is a duplicate of the connection's socket, below any TLS.
+        # A duplicate of the connection's raw socket, below any TLS layer.
         self._duplicate: socket.socket | None = None
 
     def open(self, host: str, port: int) -> socket.socket:
-        """Connect as `socket.create_connection` does. `cut` can also end this while it connects. Raises: OSError.
+        """Connect like `socket.create_connection`, but let `cut` abort the attempt. Raises: OSError.
 
-        It keeps a duplicate of each socket, which `cut` shuts down from another thread. The addresses are tried in turn
-        within `timeout_s`, and the last failure is raised.
+        A duplicate of each socket is kept, so that `cut` can shut it down from another thread. The addresses are tried
+        in turn, all within `timeout_s`. If none works, the last error is raised.
         """
         fault = OSError("the hostname didn't resolve to an IP address")
         until = time.monotonic() + self.timeout_s
@@ -51,7 +51,7 @@ class CancellableSocket:
         raise fault
 
     def cut(self, reason: str) -> None:
-        """End the connection and refuse new ones. `cut_for` keeps the first reason."""
+        """Abort the connection and prevent new ones. `cut_for` keeps the first reason given."""
         with self._lock:
             self.cut_for = self.cut_for or reason
             if self._duplicate is not None:
@@ -60,7 +60,7 @@ class CancellableSocket:
                     self._duplicate.shutdown(socket.SHUT_RDWR)
 
     def let_go(self) -> None:
-        """Close the duplicate socket. `cut` can no longer end the connection."""
+        """Close the duplicate socket. After this, `cut` can no longer abort the connection."""
         with self._lock:
             if self._duplicate is not None:
                 self._duplicate.close()

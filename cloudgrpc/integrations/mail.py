@@ -1,4 +1,4 @@
-"""Send mails over a few connections. The deadline of each mail includes its time in the queue."""
+"""Send emails over a small connection pool. Each email's deadline includes the time it spends in the queue."""
 
 from __future__ import annotations
 
@@ -35,20 +35,20 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Gmail needs a second or two for each mail, but providers allow one user only a few connections at once.
+# Gmail takes a second or two per email, but providers only allow a few concurrent connections per user.
 CONNECTIONS = 4
 
-# This many mails may be on their way or waiting. The last of them is sent just before the usual deadline.
+# The maximum number of emails being sent or queued. The last in a full queue is sent just before the usual deadline.
 AT_ONCE = CONNECTIONS + 32
 
-# A mail waits this long for the connection in use, before it takes another one.
+# How long an email waits for the connection in use before it uses another one.
 SHARE_S = 4.0
 
-# After this many failures in a row, mail counts as failing.
+# The number of consecutive failures after which email is reported as not working.
 FAILING = 3
 
 VALID_MINUTES = VALID_US // 60_000_000
-# Names of aiosmtplib's errors, and the names that smtplib gives them, which operators can look up.
+# Maps aiosmtplib's exception names to smtplib's, which admins can look up.
 NAMES = {
     "SMTPConnectResponseError": "SMTPConnectError",
     "SMTPException": "SMTPNotSupportedError",
@@ -57,7 +57,7 @@ NAMES = {
 
 
 class Mailer:
-    """Sends sign-in codes and notices. Raises: SettingsWrong if the trusted certificates cannot be read."""
+    """Sends sign-in codes and notifications. Raises: SettingsWrong if the trusted certificates can't be read."""
 
     def __init__(self, settings: Mail, share_s: float = SHARE_S, country: str = DEFAULT_COUNTRY) -> None:
         self._country = country
@@ -68,20 +68,23 @@ class Mailer:
         self._slots = asyncio.Semaphore(CONNECTIONS)
         self._under_way: set[Delivery] = set()
         self._is_closed = False
-        # These are the faults of the latest mails, if those failed for another reason than their address.
+        # The latest consecutive failures, excluding those caused by the recipient's address.
         self._faults: list[str] = []
 
     async def send_code(self, email: str, code: str, link: str = "", language: str = "") -> None:
-        """Send a code with its link, and return when the mail server has accepted the mail.
+        """Send a sign-in code and its link, and return once the mail server has accepted the email.
 
-        Raises: MailBusy, MailFailed; the log has the reason.
+        Raises: MailBusy, MailFailed; the reason is logged.
         """
         await self._deliver(
             email, lambda: compose(self._settings, email, code, link, language, country=self._country), code, link
         )
 
     async def send_notice(self, email: str, subject: str, text: str, unsubscribe_url: str = "") -> None:
-        """Send plain text, as `send_code` sends a code. A POST to `unsubscribe_url` must stop such mails."""
+        """Send a plain-text email, in the same way as `send_code`.
+
+        A POST to `unsubscribe_url` must unsubscribe the recipient from these emails.
+        """
 
         def write() -> EmailMessage:
             message = _plain(self._settings, email, subject, text)
@@ -92,11 +95,12 @@ class Mailer:
         await self._deliver(email, write)
 
     async def _deliver(self, email: str, write: Callable[[], EmailMessage], code: str = "", link: str = "") -> None:
-        """Send the mail that `write` builds, and log a failure without its secrets. Raises: MailBusy, MailFailed.
+        """Send the email that `write` builds, and log any failure with its secrets redacted.
 
-        `code` and `link` are given only so that they can be removed from the log. The latest failures are kept for
-        `fault`, which warns the operator, unless the recipient's address was to blame. MailBusy means that the server
-        refuses sign-ins for now.
+        `code` and `link` are only passed so that they can be redacted. Recent failures are recorded for `fault`, which
+        is used to warn the admin, unless the recipient's address was the cause.
+
+        Raises: MailBusy if the mail server is temporarily rejecting sign-ins; MailFailed.
         """
         delivery = Delivery(self._settings.timeout_s)
         what = "code" if code else "notice"
@@ -114,11 +118,11 @@ class Mailer:
         self._faults = []
 
     def fault(self) -> str:
-        """Return why the last mails all failed, or ""."""
+        """Return the latest error if the last few emails all failed, or "" otherwise."""
         return self._faults[-1] if len(self._faults) == FAILING else ""
 
     def close(self) -> None:
-        """End all running deliveries. Otherwise the process would wait for them."""
+        """Abort all deliveries in progress, so that the process doesn't wait for them on exit."""
         self._is_closed = True
         self._connections.close()
         for delivery in self._under_way:
@@ -126,10 +130,10 @@ class Mailer:
                 delivery.deadline.reschedule(0)
 
     async def _send(self, delivery: Delivery, email: str, message: EmailMessage) -> None:
-        """Wait for a turn and a connection, and hand the mail over, all within the delivery's deadline.
+        """Wait in the queue, get a connection and send the email, all within the delivery's deadline.
 
-        A full queue refuses the mail at once. `close` ends a delivery by moving its deadline, so a timeout then means
-        that the gateway is stopping.
+        If the queue is full, the email is rejected immediately. `close` aborts a delivery by bringing its deadline
+        forward, so a timeout after `close` means that the gateway is shutting down.
         """
         if len(self._under_way) >= AT_ONCE:
             raise _NotSent(f"{AT_ONCE} emails are already being sent")
@@ -138,7 +142,7 @@ class Mailer:
                 self._under_way.add(delivery)
                 async with self._turn(), self._slots, self._connections.signed_in(delivery.report) as client:
                     delivery.report("sending the email")
-                    # Name the recipient here. Otherwise the library would parse it from the header.
+                    # Pass the recipient explicitly. Otherwise the library would parse it from the header.
                     await client.send_message(message, sender=_sender(self._settings), recipients=[email])
         except TimeoutError:
             if self._is_closed:
@@ -149,7 +153,7 @@ class Mailer:
 
     @contextlib.asynccontextmanager
     async def _turn(self) -> AsyncIterator[None]:
-        """Wait for earlier mails, so that a burst shares one connection. Pass them if they are too slow."""
+        """Wait for earlier emails, so that a burst shares one connection. Go ahead if they take too long."""
         async with contextlib.AsyncExitStack() as turn:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(self._share_s):
@@ -158,7 +162,7 @@ class Mailer:
 
 
 def compose_test(mail: Mail, email: str, code: str, language: str = "") -> EmailMessage:
-    """Build the mail with which an operator tries her settings."""
+    """Build the email that an admin sends to test their settings."""
     locale = Locale(language)
     text = locale.tr("Your server can send email. Alerts and a weekly report will be sent to this address.")
     return _plain(mail, email, locale.tr("{code} is your test code", code=code), f"{text}\n")
@@ -170,17 +174,22 @@ def fault_of(
     code: str = "",
     write: Callable[[Mail, str, str], EmailMessage] = compose_test,
 ) -> str:
-    """Return why no mail can be sent, with the step that failed, or "" if mail works.
+    """Return why email can't be sent, including the step that failed, or "" if it works.
 
-    This connects and signs in, and sends a mail with `code` only to `test_email`. It blocks for up to `timeout_s`, and
-    for as long as name resolution takes. `write` builds that mail. Raises: SettingsWrong, as `Mailer`.
+    This connects and signs in. If `test_email` is given, it also sends an email containing `code` to that address;
+    `write` builds the email. Blocks for up to `timeout_s`, and for as long as name resolution takes.
+
+    Raises: SettingsWrong, like `Mailer`.
     """
     write_test = partial(write, settings, test_email, code)
     return asyncio.run(_fault_of(settings, _trust(settings.ca_file), test_email, write_test))
 
 
 async def _fault_of(settings: Mail, tls: ssl.SSLContext, test_email: str, write: Callable[[], EmailMessage]) -> str:
-    """Do the work of `fault_of` on a connection of its own. The result names the failed step, and no password."""
+    """Run the check for `fault_of` on a dedicated connection.
+
+    The result names the step that failed and never contains the password.
+    """
     delivery = Delivery(settings.timeout_s)
     try:
         with contextlib.closing(Connections(settings, tls, _domain(settings))) as connections:
@@ -194,7 +203,7 @@ async def _fault_of(settings: Mail, tls: ssl.SSLContext, test_email: str, write:
 
 
 class Delivery:
-    """One exchange with the mail server. `step` says what it is doing."""
+    """A single exchange with the mail server. `step` describes what it's currently doing."""
 
     def __init__(self, timeout_s: float) -> None:
         self.step = "waiting in the queue"
@@ -211,10 +220,12 @@ class _NotSent(Exception):
 def compose(
     mail: Mail, email: str, code: str, link: str = "", language: str = "", *, country: str = DEFAULT_COUNTRY
 ) -> EmailMessage:
-    """Build the mail with a sign-in code. Raises: ValueError for an address or name that a header cannot contain.
+    """Build the email that contains a sign-in code.
 
-    It has a plain and an HTML form. If the reader's `language` is unknown, the drive's `country` decides. `link`
-    signs in without typing the code, and is left out if it is "".
+    The email has plain-text and HTML parts. If the recipient's `language` is unknown, the server's `country` determines
+    it. `link` signs the user in without typing the code, and is omitted if it's "".
+
+    Raises: ValueError if an email address or name isn't valid in a header.
     """
     versions = Locale(language).versions(country)
     facts: dict[str, Any] = {"name": mail.sender_name, "code": code, "link": link, "minutes": VALID_MINUTES}
@@ -233,9 +244,12 @@ def compose(
 
 
 def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
-    """Build a mail of plain text with all its headers. Raises: ValueError for an address that is unsafe in a header."""
+    """Build a plain-text email with all its headers.
+
+    Raises: ValueError if the email address isn't safe to put in a header.
+    """
     if "=?" in email:
-        # An address must not contain an encoded word. Python would decode it, even to a line end and a further header.
+        # Python would decode an encoded word in the address, which could inject a line break and an extra header.
         raise ValueError("the email address contains a MIME encoded word")
     name = mail.sender_name
     domain = _domain(mail)
@@ -252,17 +266,18 @@ def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
 
 
 def _offer_unsubscribing(message: EmailMessage, url: str) -> None:
-    """Add the headers for which mail programs show their button "Unsubscribe" (RFC 2369 and RFC 8058)."""
+    """Add the headers that make email clients show an "Unsubscribe" button (RFC 2369 and RFC 8058)."""
     ascii_url = quote(url, safe=":/?=[]%")
     make_header = HeaderRegistry(default_class=_UnfoldedHeader)
     message["List-Unsubscribe"] = make_header("List-Unsubscribe", f"<{ascii_url}>")
-    # RFC 8058 allows one click only with HTTPS. Without this header, the button opens the page.
+    # RFC 8058 only allows one-click unsubscribing over HTTPS. Without this header, the button opens the URL in a
+    # browser.
     if url.startswith("https:"):
         message["List-Unsubscribe-Post"] = "List-Unsubscribe=One-Click"
 
 
 class _UnfoldedHeader(UnstructuredHeader):
-    """A header that stays on one line. Python would split a long URL into encoded words, which are no URL any more."""
+    """A header that stays on one line. Python would otherwise split a long URL into encoded words, which breaks it."""
 
     name: str
 
@@ -304,7 +319,7 @@ HTML_END = '<p style="margin:0 0 8px">{valid}</p>\n<p style="margin:0 0 32px;col
 
 
 def _secrets(mail: Mail) -> list[str]:
-    """Return the password in every form in which a server may quote it. No log may contain these."""
+    """Return the password in every form that a server might echo back. These must never be logged."""
     password = mail.smtp_password
     encoded = [base64.b64encode(each.encode()).decode() for each in (f"\0{mail.user}\0{password}", password)]
     return [*encoded, password]
@@ -326,7 +341,7 @@ def _trust(ca_file: str) -> ssl.SSLContext:
 
 
 def _reason(error: BaseException, timeout_s: float) -> str:
-    """Return why a mail failed, in words for the operator, with the server's own code and message if it sent any."""
+    """Describe a failure for the admin, including the mail server's code and message if it sent any."""
     if isinstance(error, SMTPConnectError) and error.__cause__:
         error = error.__cause__
     name = NAMES.get(type(error).__name__, type(error).__name__)

@@ -1,4 +1,4 @@
-"""Connect and sign in to the mail server, and keep the connection for the next mail. Providers limit sign-ins."""
+"""Connect and sign in to the mail server. Connections are reused between emails, because providers limit sign-ins."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Mail
 
-# After this time the server's next address is tried as well, because the first one may be dead (often IPv6). RFC 8305
+# The delay before also trying the server's next address, in case the first is unreachable (often IPv6). RFC 8305
 # recommends this value.
 NEXT_ADDRESS_S = 0.25
 
-# An unused connection is kept for this long. Servers wait five minutes (RFC 5321).
+# How long an idle connection is kept open. Servers wait five minutes (RFC 5321).
 IDLE_S = 60.0
 
 FIRST_PAUSE_S = 60
@@ -34,11 +34,14 @@ TIMED_OUT = "timed out after"
 
 
 class SignInPaused(Exception):
-    """The server refuses sign-ins for now, as with "454 4.7.0 Too many login attempts". The password may be right."""
+    """The mail server is temporarily rejecting sign-ins, for example with "454 4.7.0 Too many login attempts".
+
+    The password may still be correct.
+    """
 
 
 class Connections:
-    """The connections to one mail server. `domain`: the name with which they greet it."""
+    """A pool of connections to one mail server. `domain`: the hostname sent in the SMTP greeting."""
 
     def __init__(self, settings: Mail, tls: ssl.SSLContext, domain: str) -> None:
         self._settings = settings
@@ -50,21 +53,21 @@ class Connections:
 
     @property
     def wait_s(self) -> int:
-        """Return the seconds until the next attempt to sign in."""
+        """Return the number of seconds until signing in can be attempted again."""
         return max(0, math.ceil(self._paused_until - asyncio.get_running_loop().time()))
 
     @contextlib.asynccontextmanager
     async def signed_in(self, report: Callable[[str], None]) -> AsyncIterator[SMTP]:
-        """Yield a client that is signed in. `report` gets each step in words. Raises: SignInPaused.
+        """Yield a signed-in client. `report` is called with a description of each step. Raises: SignInPaused.
 
-        A kept connection is used if it still works. After the block the connection is kept for the next mail, unless an
-        error has left it in an unknown state.
+        An idle connection is reused if it still works. After the block, the connection is kept for the next email,
+        unless an error has left it in an unknown state.
         """
         client = await self._kept() or await self._new(report)
         try:
             yield client
         except (SMTPRecipientsRefused, SMTPNotSupported):
-            # The connection is kept, because a wrong address must not cost another sign-in.
+            # Keep the connection, so that a bad email address doesn't cost another sign-in.
             self._keep(client)
             raise
         except BaseException:
@@ -85,13 +88,13 @@ class Connections:
         with contextlib.suppress(SMTPException):
             if client.protocol:
                 client.protocol.write(b"QUIT\r\n")
-        # Hanging up must wait, because uvloop sends at the end of an iteration.
+        # Defer the disconnect, because uvloop only sends data at the end of a loop iteration.
         asyncio.get_running_loop().call_soon(client.hang_up)
 
     async def _kept(self) -> _Client | None:
-        """Return an idle connection that still answers the harmless command RSET, or else None.
+        """Return an idle connection that still responds to the harmless RSET command, or None.
 
-        The mail itself must not serve as the test, because sending it again after a failure could deliver it twice.
+        The email itself can't be used to test the connection, because retrying after a failure could deliver it twice.
         """
         if not self._idle:
             return None
@@ -106,9 +109,11 @@ class Connections:
         return None
 
     async def _new(self, report: Callable[[str], None]) -> _Client:
-        """Connect to the mail server, start TLS and sign in. `report` gets each step in words, for error messages.
+        """Connect to the mail server, start TLS and sign in.
 
-        Raises: SignInPaused, without connecting, while the server's request to wait is still in force.
+        `report` is called with a description of each step, for use in error messages.
+
+        Raises: SignInPaused, without connecting, if the server asked us to wait and the pause isn't over yet.
         """
         mail = self._settings
         if self.wait_s:
@@ -119,11 +124,11 @@ class Connections:
             # STARTTLS is a separate step below.
             start_tls=False,
             tls_context=self._tls,
-            # Without this, the client would look up this machine's name, which can take long, and send it to the
+            # Without this, the client would look up this machine's hostname, which can be slow, and send it to the
             # server.
             local_hostname=self._domain,
             # The caller's deadline covers every step. The library's own timeout uses asyncio.wait_for, which in Python
-            # 3.11 swallows a cancellation that arrives together with an answer.
+            # 3.11 swallows a cancellation that arrives at the same time as a response.
             timeout=None,
         )
         report(f"{CONNECTING} {mail.host}:{mail.port}")
@@ -140,14 +145,14 @@ class Connections:
         except BaseException:
             # The socket may no longer be connected.
             with contextlib.suppress(OSError):
-                # The socket is shut down directly, because the client may have no transport yet.
+                # Shut down the socket directly, because the client may not have a transport yet.
                 connection.shutdown(socket.SHUT_RDWR)
             client.hang_up()
             raise
         return client
 
     async def _sign_in(self, client: _Client) -> None:
-        """Sign in. If the server asks to wait, pause all sign-ins with exponential backoff."""
+        """Sign in. If the server asks us to wait, pause all sign-ins with exponential backoff."""
         try:
             await client.login(self._settings.user.encode("ascii"), self._settings.smtp_password.encode("ascii"))
         except SignInPaused:
@@ -162,7 +167,10 @@ class _Client(SMTP):
     is_signed_in = False
 
     async def execute_command(self, *args: bytes, **options: Any) -> SMTPResponse:
-        """Stop at a temporary refusal. The library would try its next way to sign in, and report only that answer."""
+        """Raise SignInPaused on a temporary (4xx) rejection before sign-in is complete.
+
+        Otherwise the library would try its next authentication method, and only report that response.
+        """
         response = await super().execute_command(*args, **options)
         if not self.is_signed_in and 400 <= response.code < 500:
             raise SignInPaused(f"{ASKS_TO_WAIT}: {response.code} {response.message}")
@@ -170,7 +178,7 @@ class _Client(SMTP):
 
     def hang_up(self) -> None:
         if self.transport is not None:
-            # The transport is aborted, because closing TLS would wait for the server.
+            # Abort the transport, because a clean TLS shutdown would wait for the server.
             cast("asyncio.Transport", self.transport).abort()
         self.close()
 

@@ -1,7 +1,7 @@
-"""Send an SMS through any service with an HTTP API, by filling in the operator's template for its request.
+"""Send an SMS through any service with an HTTP API, by filling in a request template that the admin provides.
 
-Some services, such as Orange and MTN, take only a bearer token that lasts an hour. A second template then describes the
-request for that token, which is the client credentials grant of OAuth 2.0 (RFC 6749, section 4.4).
+Some services, such as Orange and MTN, only accept a bearer token that lasts an hour. For these, a second template
+describes the token request, which is an OAuth 2.0 client credentials grant (RFC 6749, section 4.4).
 """
 
 from __future__ import annotations
@@ -27,27 +27,27 @@ if TYPE_CHECKING:
     from cloudgrpc.config.settings import Sms
     from cloudgrpc.integrations.alert_hooks import Answer
 
-# A token is renewed this long before it ends, so that it does not end while a request is on its way.
+# How long before expiry a token is renewed, so that it doesn't expire while a request is in flight.
 TOKEN_MARGIN_S = 60
 
-# A shorter value in a template, such as "1", is no secret. Hiding it would garble the service's reason.
+# Shorter template values, such as "1", aren't secrets. Redacting them would garble the service's error message.
 MIN_SECRET_LETTERS = 4
 
-# A service may quote a phone number in another notation, but its last digits stay the same.
+# A service may echo a phone number in a different format, but the last digits stay the same.
 HIDDEN_PHONE_DIGITS = 7
 
 
 class _TokenAnswer(msgspec.Struct):
-    """The fields of OAuth's answer that are used. A token without a lifetime serves one SMS."""
+    """The fields we use from the OAuth token response. A token without a lifetime is only used for one SMS."""
 
     access_token: Annotated[str, msgspec.Meta(pattern=r"\A[!-~]+\Z")]
     expires_in: float = 0
 
 
 class SmsSender:
-    """Sends one SMS at a time, and keeps the service's token between them.
+    """Sends one SMS at a time, and caches the service's token between messages.
 
-    `on_answer` is called with the service's last answer to each SMS.
+    `on_answer` is called with the service's final response for each SMS.
     """
 
     def __init__(self, settings: Sms, on_answer: Callable[[Answer], object] = lambda _: None) -> None:
@@ -57,9 +57,9 @@ class SmsSender:
         self._renew_at_s = 0.0
 
     async def send(self, phone: str, text: str) -> None:
-        """Send an SMS, and return when the service has accepted it.
+        """Send an SMS, and return once the service has accepted it.
 
-        `phone` is the digits of a number with its country code. Raises: AlertNotSent, with the service's reason.
+        `phone`: digits only, including the country code. Raises: AlertNotSent, with the reason given by the service.
         """
         await asyncio.to_thread(self._send, phone, text)
 
@@ -70,7 +70,7 @@ class SmsSender:
             self._renew_token()
         answer = self._request_sms(phone, text)
 
-        # The service may end a token early. It has sent nothing then, so a second request cannot double the SMS.
+        # The service may expire a token early. In that case nothing was sent, so retrying can't duplicate the SMS.
         if answer.status == HTTPStatus.UNAUTHORIZED and is_token_reused:
             self._renew_token()
             answer = self._request_sms(phone, text)
@@ -81,13 +81,14 @@ class SmsSender:
             raise AlertNotSent(setting="[sms] url", reason=_reason(answer, secrets))
 
     def _request_sms(self, phone: str, text: str) -> Answer:
-        """Fill in the template and send it.
+        """Fill in the request template and send the request.
 
-        The template's body selects the request: none means GET, one that begins with a brace or bracket is posted as
-        JSON, and any other as a form. The text is escaped to suit its place.
+        The template's body determines the request type. An empty body means GET, a body that starts with a brace or
+        bracket is posted as JSON, and anything else is posted as a form. The text is escaped for the context it appears
+        in.
         """
         settings = self._settings
-        # MTN wants each request to have an ID of its own.
+        # MTN requires a unique ID for each request.
         values = {"phone": phone, "text": text, "id": str(uuid.uuid4())}
         url = _fill_form(settings.url, values)
         body = _fill_json(settings.body, values) if _is_json(settings.body) else _fill_form(settings.body, values)
@@ -97,7 +98,7 @@ class SmsSender:
         return _request("[sms] url", url, body, headers)
 
     def _renew_token(self) -> None:
-        """Fetch a new token, and note when to renew it. Raises: AlertNotSent."""
+        """Fetch a new token, and record when to renew it. Raises: AlertNotSent."""
         settings = self._settings
         setting = "[sms] token_url"
         self._token = ""
@@ -107,10 +108,10 @@ class SmsSender:
         if not answer.is_success:
             raise AlertNotSent(setting=setting, reason=_reason(answer, self._secrets()))
         try:
-            # The decoding is not strict, because both carriers may send the lifetime as a string.
+            # Non-strict decoding, because both Orange and MTN may send the lifetime as a string.
             granted = msgspec.json.decode(answer.text, type=_TokenAnswer, strict=False)
         except msgspec.DecodeError:
-            # The answer is not quoted, because it may contain a token under another name.
+            # Don't include the response in the error, because it may contain a token under a different key.
             raise AlertNotSent(setting=setting, reason="the response has no access_token") from None
         self._token = granted.access_token
         self._renew_at_s = asked_at_s + granted.expires_in - TOKEN_MARGIN_S
@@ -131,8 +132,8 @@ class SmsSender:
 
 
 def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> Answer:
-    """Send a POST, or a GET if there is no body. An error names `setting` instead of the URL, which is a secret."""
-    # This import takes 0.1 s because of requests, which most gateways never need.
+    """Send a POST, or a GET if there's no body. Errors mention `setting` instead of the URL, which is secret."""
+    # Imported lazily: it pulls in requests, which takes 0.1 s and which most gateways never need.
     from cloudgrpc.integrations import alert_hooks
 
     method = "POST" if body else "GET"
@@ -140,7 +141,7 @@ def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> Answ
 
 
 def _headers(body: str, header_line: str) -> dict[str, str]:
-    """Return the type of the body, and the operator's own header, which is "Name: value" or ""."""
+    """Return the Content-Type header and the admin's custom header, which is given as "Name: value" or ""."""
     headers = {}
     if body:
         headers["Content-Type"] = "application/json" if _is_json(body) else "application/x-www-form-urlencoded"
@@ -160,16 +161,19 @@ def _fill_json(template: str, values: dict[str, str]) -> str:
 
 
 def _fill_form(template: str, values: dict[str, str]) -> str:
-    """Fill in a form or a URL. There a bare plus sign means a space, so the one before a phone number is encoded."""
+    """Fill in a form or URL template.
+
+    A bare plus sign means a space in both, so a plus sign before the phone number is percent-encoded.
+    """
     encoded = template.replace("+{phone}", "%2B{phone}")
     return _fill(encoded, {name: quote(value, safe="") for name, value in values.items()})
 
 
 def _fill(template: str, escaped_values: dict[str, str]) -> str:
-    """Replace the placeholders in one pass, so that a "{phone}" within the text stays as it is."""
+    """Replace the placeholders in a single pass, so that a literal "{phone}" in the text is left alone."""
     return re.sub(r"\{(\w+)\}", lambda placeholder: escaped_values.get(placeholder[1], placeholder[0]), template)
 
 
 def _reason(answer: Answer, secrets: list[str]) -> str:
-    """Return the status and the body of a refusal, without the secrets that the service may have quoted."""
+    """Return the status and body of an error response, redacting any secrets that the service echoed back."""
     return loggable(f"HTTP {answer.status} {answer.text}", secrets)

@@ -1,7 +1,7 @@
-"""Create and verify the messages of WebAuthn, the standard behind passkeys, with the library fido2.
+"""Create and verify WebAuthn messages using the fido2 library. WebAuthn is the standard behind passkeys.
 
-The gateway is the standard's "relying party". It sends options with a challenge to the browser, which answers with a
-response that the passkey has signed. Options and responses are JSON, as the standard defines it.
+The gateway is what the standard calls the "relying party". It sends the browser options that include a challenge, and
+the browser returns a response signed by the passkey. Options and responses use the JSON format defined by the standard.
 """
 
 from __future__ import annotations
@@ -22,15 +22,18 @@ if TYPE_CHECKING:
 
 MAX_RESPONSE_LETTERS = 16_000
 
-# The standard sets this limit for the ID of a credential. PostgreSQL could not index a much longer one.
+# The standard's limit for a credential ID. PostgreSQL couldn't index a much longer one.
 MAX_ID_BYTES = 1023
 
-# The user must unlock the passkey, for example with a fingerprint or a PIN. Holding the phone is not enough.
+# The user must unlock the passkey, for example with a fingerprint or PIN. Just having the phone isn't enough.
 USER_VERIFICATION = webauthn.UserVerificationRequirement.REQUIRED
 
 
 def host_of(public_url: str) -> str:
-    """Return the host name to which passkeys are bound, or "" if there is none. Browsers accept no IP address."""
+    """Return the hostname that passkeys are bound to, or "" if there isn't one.
+
+    Browsers don't accept an IP address.
+    """
     host = urlsplit(public_url).hostname or ""
     is_ip_address = ":" in host or host[-1:].isdigit()
     return "" if is_ip_address else host
@@ -46,14 +49,14 @@ class Response:
 
     @classmethod
     def parse(cls, text: str, *, is_new: bool) -> Response:
-        """Parse the response that creates a passkey (`is_new`), or one that signs in. Raises: PasskeyRefused.
+        """Parse a registration response (if `is_new`) or a sign-in response. Raises: PasskeyRefused.
 
-        No signature is checked here. The caller first needs the credential's ID to find the passkey, and the challenge
-        to verify that it is one of ours.
+        This doesn't check any signature. The caller first needs the credential ID to look up the passkey, and the
+        challenge to verify that we issued it.
         """
         response_type = webauthn.RegistrationResponse if is_new else webauthn.AuthenticationResponse
         with _refusing_on_any_error():
-            # A longer response is cut off, and then fails as invalid JSON.
+            # A longer response is truncated, and then fails as invalid JSON.
             fields = json.loads(text[:MAX_RESPONSE_LETTERS])
             parsed = response_type.from_dict(fields)
             if len(parsed.raw_id) > MAX_ID_BYTES:
@@ -63,21 +66,23 @@ class Response:
 
 
 class RelyingParty:
-    """The server's side of WebAuthn, for the drive at one address.
+    """The server side of WebAuthn, for a site at a single URL.
 
-    A `credential` holds a passkey's ID and public key, in hexadecimal.
+    A `credential` contains a passkey's ID and public key, in hexadecimal.
 
-    fido2 expects the server to store a state between the options and the response. That state follows from the
-    challenge, so the methods that verify a response build it again. Their caller must have verified the challenge.
+    fido2 expects the server to store state between sending the options and receiving the response. That state can be
+    derived from the challenge, so the methods that verify a response rebuild it instead. The caller must have verified
+    the challenge first.
     """
 
     def __init__(self, public_url: str) -> None:
-        """Bind passkeys to the host of `public_url`. Responses from any other origin, or from a foreign frame, fail.
+        """Bind passkeys to the hostname in `public_url`.
 
-        Without a host name, as with an IP address, every response is refused.
+        Responses from any other origin, or from a cross-origin frame, are rejected. If there's no hostname, for example
+        because the URL uses an IP address, every response is rejected.
         """
         self.host = host_of(public_url)
-        # Browsers report the origin in small letters, and without the default port.
+        # Browsers report the origin in lower case and without the default port.
         origin = public_url.lower().rstrip("/").removesuffix(":443")
         self._server = Fido2Server(
             webauthn.PublicKeyCredentialRpEntity(name=self.host, id=self.host),
@@ -86,12 +91,15 @@ class RelyingParty:
         )
 
     def creation_options(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> str:
-        """Return the options for creating a passkey. A device that has one of `credentials` creates no second one."""
+        """Return the options for creating a passkey.
+
+        A device that already has one of `credentials` won't create another.
+        """
         options, _ = self._begin_creation(challenge, account_id, email, credentials)
         return json.dumps(dict(options.public_key))
 
     def request_options(self, challenge: str) -> str:
-        """Return the options for signing in with any passkey of this drive."""
+        """Return the options for signing in with any passkey registered on this server."""
         options, _ = self._begin_request(challenge)
         return json.dumps(dict(options.public_key))
 
@@ -111,14 +119,14 @@ class RelyingParty:
             self._server.authenticate_complete(state, [_unpacked(credential)], response.fields)
 
     def _begin_creation(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> Any:
-        """Return fido2's options for a new passkey, and the state that verifies the answer.
+        """Return fido2's options for a new passkey, and the state needed to verify the response.
 
-        `credentials` are the account's present passkeys. A device that has one of them creates no second one.
+        `credentials` are the account's existing passkeys. A device that already has one of them won't create another.
         """
         return self._server.register_begin(
             webauthn.PublicKeyCredentialUserEntity(id=account_id.encode(), name=email, display_name=email),
             credentials=[_unpacked(credential) for credential in credentials],
-            # A resident key knows its account, so the user signs in without typing an address.
+            # A resident key identifies its account, so the user can sign in without typing an email address.
             resident_key_requirement=webauthn.ResidentKeyRequirement.REQUIRED,
             user_verification=USER_VERIFICATION,
             challenge=challenge.encode(),
@@ -134,7 +142,7 @@ def _unpacked(credential: str) -> webauthn.AttestedCredentialData:
 
 @contextmanager
 def _refusing_on_any_error() -> Iterator[None]:
-    """Turn every exception into PasskeyRefused. For malformed input, fido2 raises whatever its parsers raise."""
+    """Convert any exception to PasskeyRefused. On malformed input, fido2 raises whatever its parsers raise."""
     try:
         yield
     except Exception as error:

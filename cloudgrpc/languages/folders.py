@@ -1,4 +1,4 @@
-"""Find the languages that have a folder here, and choose among them."""
+"""Find the languages that have a folder in this package, and choose the best match for a user."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 FOLDER = Path(__file__).parent
 ENGLISH = "en"
 
-# A language's code may have a script and a region, as in "fr", "pt_BR", "es_419" and "zh_Hant_TW".
+# A language code may include a script and a region. Examples: "fr", "pt_BR", "es_419", "zh_Hant_TW".
 CODE = re.compile(r"[a-z]{2,3}(_[A-Z][a-z]{3})?(_[A-Z]{2}|_\d{3})?")
 
 
@@ -30,9 +30,9 @@ def available() -> tuple[str, ...]:
 
 
 def best(preferred: Iterable[str]) -> str:
-    """Return the first available language among tags such as "fr-CA" or "pt_BR.UTF-8", or "" if there is none.
+    """Return the first available language among tags such as "fr-CA" or "pt_BR.UTF-8", or "" if none is.
 
-    A reader whose region has no folder gets her language in general, or else as another region writes it.
+    If there's no folder for the user's region, fall back to the base language, and then to another region's variant.
     """
     for tag in preferred:
         without_encoding = re.split(r"[.@]", tag)[0]
@@ -45,12 +45,15 @@ def best(preferred: Iterable[str]) -> str:
 
 
 def load(code: str) -> Translations:
-    """Return the translations of a language, whose files are read once. An unknown code has none, like English."""
+    """Return the translations for a language, reading its files only once.
+
+    An unknown code is treated as English, which has no translations.
+    """
     return _translations(code if code in available() else ENGLISH)
 
 
 def name_of(code: str) -> str:
-    """Return what a language calls itself, such as "Français", or its code if Babel does not know it."""
+    """Return a language's native name, such as "Français", or its code if Babel doesn't know it."""
     known = conventions(code)
     if known.language != code.partition("_")[0]:
         return code
@@ -59,13 +62,16 @@ def name_of(code: str) -> str:
 
 
 def tag_of(code: str) -> str:
-    """Return a language's code as HTML and HTTP write it, such as "pt-BR"."""
+    """Convert a language code to the tag used in HTML and HTTP, such as "pt-BR"."""
     return code.replace("_", "-")
 
 
 @functools.lru_cache
 def conventions(code: str) -> babel.Locale:
-    """Return how a language writes dates and numbers. One that the Unicode CLDR lacks writes them as English does."""
+    """Return the Babel locale used to format dates and numbers in a language.
+
+    Falls back to English for a language that isn't in the Unicode CLDR.
+    """
     # Babel takes a while to import, and most commands do not need it.
     import babel
 
@@ -80,5 +86,5 @@ def conventions(code: str) -> babel.Locale:
 def _translations(code: str) -> Translations:
     from cloudgrpc.languages.translations import Translations
 
-    # customers.po comes last, so that its plural rule counts: a translator may never have opened the other file.
+    # Load customers.po last so that its plural rule wins: a translator may never have opened the other file.
     return Translations(sorted((FOLDER / code).glob("*.po"), reverse=True))

@@ -1,4 +1,4 @@
-"""Mark a text for translation where its reader is not known yet. gettext calls this deferred translation."""
+"""Mark text for translation before the user's language is known. gettext calls this deferred translation."""
 
 from typing import Self
 
@@ -6,7 +6,7 @@ from cloudgrpc.languages import placeholders
 
 
 class Message(str):
-    """An English text, which `Locale.tr` translates later. `context` tells apart two meanings of the same English."""
+    """English text for `Locale.tr` to translate later. `context` distinguishes different meanings of the same text."""
 
     context: str
 
@@ -17,7 +17,10 @@ class Message(str):
 
 
 class Phrase(str):
-    """An English text with its facts filled in. It remembers both, so that `Locale.say` can translate it."""
+    """English text with its placeholders filled in.
+
+    It keeps the original message and the values, so that `Locale.say` can translate it.
+    """
 
     message: Message
     facts: dict[str, object]

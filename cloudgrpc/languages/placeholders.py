@@ -1,6 +1,6 @@
-"""Fill the placeholders of a message, and decide whether a translation can take the place of its English.
+"""Fill in a message's placeholders, and check whether a translation can safely replace the English text.
 
-A translation comes from outside the code, so it never goes through `str.format`, which can read attributes.
+Translations come from outside the code, so they never go through `str.format`, which can read attributes.
 """
 
 import re
@@ -9,20 +9,23 @@ from collections.abc import Mapping
 # A placeholder is `{name}` or `{name:format}`. The two groups are the name and the format.
 PLACE = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
 
-# An optional part stands in square brackets, and contains at least one placeholder.
+# An optional part is enclosed in square brackets and contains at least one placeholder.
 OPTIONAL_PART = re.compile(r"\[([^\[\]]*\{[^\[\]]*)\]")
 
-# These characters end a header's line, or command a terminal.
+# Characters that could end a header line or control a terminal.
 CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 
 def fill(text: str, facts: Mapping[str, object]) -> str:
-    """Put facts into a text in one pass. A placeholder without a fact stays as it is."""
+    """Fill in the placeholders in a single pass. A placeholder with no value is left unchanged."""
     return PLACE.sub(lambda place: str(facts.get(place[1], place[0])), text)
 
 
 def is_condition(format_name: str) -> bool:
-    """Return whether a placeholder with this format writes nothing, and only decides if its optional part appears."""
+    """Return whether this format makes a placeholder a condition.
+
+    A condition outputs nothing, and only determines whether its optional part appears.
+    """
     return format_name in {"if", "unless"} or format_name.startswith("=")
 
 
@@ -51,7 +54,10 @@ def fault_of(translation: str, english: str) -> str:
 
 
 def _fault_of_optional_parts(translation: str, english: str) -> str:
-    """Find a part that has lost its brackets or its condition. It would always appear, like "Test" on a receipt."""
+    """Check for an optional part that has lost its brackets or its condition.
+
+    Such a part would always appear, putting "Test" on every receipt, for example.
+    """
     fixed_english = OPTIONAL_PART.sub("", english)
     for place in PLACE.finditer(OPTIONAL_PART.sub("", translation)):
         if place[0] not in fixed_english:

@@ -1,4 +1,4 @@
-"""Read the `.po` files of one language, and keep the translations that can be used."""
+"""Read the `.po` files for one language, and keep the usable translations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,9 @@ ENGLISH_PLURALS = "(n != 1)"
 
 
 class Translations:
-    """The messages of one language. `plural_expression` is the rule of its files' header, in the syntax of C."""
+    """The translated messages for one language. `plural_expression` is the plural rule from the file header, in C
+    syntax.
+    """
 
     def __init__(self, files: Iterable[Path]) -> None:
         self.plural_expression = ENGLISH_PLURALS
@@ -35,7 +37,7 @@ class Translations:
                 )
 
     def forms(self, english: str, context: str = "") -> tuple[str, ...]:
-        """Return a message's translation or plural forms, or nothing if it is missing, fuzzy or broken."""
+        """Return a message's translation or plural forms, or an empty tuple if it's missing, fuzzy or invalid."""
         return self._forms.get((context, english), ())
 
     def text(self, english: str, context: str = "") -> str:
@@ -43,7 +45,7 @@ class Translations:
         return forms[0] if forms else english
 
     def plural(self, singular: str, plural: str, count: int, context: str = "") -> str:
-        """Return the form of a message that goes with a count."""
+        """Return the correct plural form of a message for `count`."""
         try:
             return self.forms(singular, context)[self.plural_index(count)]
         except (IndexError, ZeroDivisionError):
@@ -59,13 +61,13 @@ class Translations:
 
 def read(path: Path) -> Catalog:
     """Parse a `.po` file. Raises: OSError, ValueError."""
-    # Babel takes a while to import, and a process that writes only English reads no file.
+    # Babel takes a while to import, and a process that only outputs English never reads these files.
     from babel.messages.pofile import PoFileError, read_po
 
     try:
         with path.open(encoding="utf-8-sig") as file:
             catalog = read_po(file, abort_invalid=True)
-        # This accepts only arithmetic on n, so the rule is safe to run here and in the page.
+        # `c2py` only accepts arithmetic on n, so the rule is safe to evaluate both here and in the web app.
         gettext.c2py(catalog.plural_expr)
     except (PoFileError, ValueError) as error:
         raise ValueError(f"{path}: {error}") from error
@@ -73,12 +75,12 @@ def read(path: Path) -> Catalog:
 
 
 def key_of(message: Message) -> tuple[str, str]:
-    """Return what identifies a message: its context and its English, which is the singular if it has a plural."""
+    """Return a message's key: its context and its English text (the singular, if it has plural forms)."""
     return message.context or "", forms_of(message.id)[0]
 
 
 def forms_of(text: str | Iterable[str] | None) -> tuple[str, ...]:
-    """Return a message's ID or translation as a tuple. Babel has a tuple only for a message with a plural."""
+    """Return a message's ID or translation as a tuple. Babel only uses tuples for messages with plurals."""
     if text is None or isinstance(text, str):
         return (text or "",)
     return tuple(text)

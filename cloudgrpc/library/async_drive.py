@@ -1,4 +1,4 @@
-"""A drive for asyncio programs. It runs the calls of Drive in threads, where files are also read and hashed."""
+"""Asyncio support for Drive. Each call runs in a thread, where files are also read and hashed."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# The drive has threads of its own, so that long transfers do not hold up the event loop's name lookups.
+# AsyncDrive has its own thread pool, so that long transfers don't hold up the event loop's DNS lookups.
 THREADS = 16
 
 
@@ -40,10 +40,10 @@ def _awaited(
 def _iterated(
     method: Callable[Concatenate[Drive, P], Iterator[T]], step: int = 100
 ) -> Callable[Concatenate[AsyncDrive, P], AsyncIterator[T]]:
-    """Turn a method of Drive that returns an iterator into one for `async for`.
+    """Wrap a Drive method that returns an iterator, so that it can be used with `async for`.
 
-    Each call in a thread fetches `step` items. All these calls share one `cancelled`, because a transfer keeps
-    listening to the future of the call that has started it.
+    Items are fetched in a thread, `step` at a time. All the fetches share one `cancelled` future, because a transfer
+    keeps watching the future of the call that started it.
     """
 
     async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> AsyncIterator[T]:
@@ -58,7 +58,10 @@ def _iterated(
 
 
 class AsyncDrive:
-    """The methods of Drive, except `open`, for `await` and `async for`. Cancelling a task stops its transfer."""
+    """An asyncio version of Drive, with every method except `open`. Use the methods with `await` or `async for`.
+
+    Cancelling a task stops its transfer.
+    """
 
     def __init__(
         self,
@@ -71,14 +74,14 @@ class AsyncDrive:
         flush: bool = False,
         retry_s: float | None = None,
     ) -> None:
-        """Prepare a connection as Drive does."""
+        """Set up the connection, with the same arguments as Drive."""
         self._drive = Drive(
             gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
         )
         self._threads = ThreadPoolExecutor(THREADS, "cloudgrpc")
 
     async def close(self) -> None:
-        """Close the connection. Calls that are still running fail."""
+        """Close the connection. Any calls still in progress will fail."""
         self._threads.shutdown(wait=False, cancel_futures=True)
         await asyncio.to_thread(self._drive.close)
 
@@ -91,8 +94,8 @@ class AsyncDrive:
     async def _run(self, work: Callable[[], T], cancelled: Future[BaseException] | None = None) -> T:
         """Run blocking work in a thread, and stop it if the awaiting task is cancelled.
 
-        The thread finds two signals in its context: `cancelled` ends its transfers, and `stop` ends its waiting for
-        an unreachable gateway.
+        Two signals are passed to the thread through its context: `cancelled` aborts its transfers, and `stop` stops it
+        waiting for an unreachable gateway.
         """
         cancelled = cancelled or Future()
         context = contextvars.copy_context()
@@ -106,7 +109,7 @@ class AsyncDrive:
             cancelled.set_result(RuntimeError("the task was cancelled"))
             stop.set()
             if not running.cancel():
-                # The task waits for the thread, so that nothing is written after the task has ended.
+                # Wait for the thread, so that nothing is written after the task has finished.
                 with suppress(Exception):
                     await asyncio.wrap_future(running)
             raise

@@ -1,4 +1,4 @@
-"""Transfer many small files between paths that a program has chosen, in batches."""
+"""Transfer many small files in batches, between paths chosen by the calling program."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class FilePair:
-    """A local file and a file in the drive. `file_id` is needed only for a download."""
+    """A local file and its remote counterpart. `file_id` is only needed for downloads."""
 
     path: Path
     remote: str
@@ -33,16 +33,16 @@ class FilePair:
 
 
 class BatchDrive(Drive):
-    """A Drive with the batches that fsspec needs. A file that a batch cannot take goes by `upload` or `download`."""
+    """A Drive with the batch transfers that fsspec needs. Files that can't be batched use `upload` or `download`."""
 
     def upload_pairs(self, pairs: Sequence[FilePair]) -> None:
-        """Upload all files. Raises: the first failure, with the others as notes."""
+        """Upload all the files. Raises: the first error, with any others attached as notes."""
         addresses = {pair: parsed(pair.remote) for pair in pairs}
         folder_ids = self._target_folder_ids(addresses.values())
         transfers = self._operation().transfers
 
         def suits_batch(pair: FilePair) -> bool:
-            # A batch puts each file into a known folder, under its local name.
+            # A batch can only upload a file to an already resolved folder, and under its local name.
             address = addresses[pair]
             return address.parent in folder_ids and address.name == pair.path.name
 
@@ -50,7 +50,7 @@ class BatchDrive(Drive):
             suitable = [pair for pair in batch if suits_batch(pair)]
             sent = transfers.upload_together([(pair.path, folder_ids[addresses[pair].parent]) for pair in suitable])
             outcomes = dict(zip(suitable, sent, strict=True))
-            # The other files get None, which leaves them to `upload_one`.
+            # Files that weren't in the batch get None, which leaves them to `upload_one`.
             return [_result(outcomes.get(pair)) for pair in batch]
 
         def upload_one(pair: FilePair) -> bool:
@@ -59,14 +59,14 @@ class BatchDrive(Drive):
         _transfer_all(transfers, pairs, upload_one, upload_batch)
 
     def _target_folder_ids(self, files: Iterable[Address]) -> dict[Address, str]:
-        """Resolve the folders of these files concurrently, each once. The virtual list of shares is left out."""
+        """Resolve the files' parent folders concurrently, once each. The virtual list of shares is skipped."""
         one_file_by_folder = {file.parent: file for file in files if not file.parent.is_shared_list}
         with ThreadPoolExecutor(WORKERS) as pool:
             folder_ids = pool.map(self._folder_id, one_file_by_folder.values())
             return dict(zip(one_file_by_folder, folder_ids, strict=True))
 
     def download_pairs(self, pairs: Sequence[FilePair]) -> None:
-        """Download all files. Raises: the first failure, with the others as notes."""
+        """Download all the files. Raises: the first error, with any others attached as notes."""
         for folder in {pair.path.parent for pair in pairs}:
             try:
                 folder.mkdir(parents=True, exist_ok=True)

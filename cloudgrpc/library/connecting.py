@@ -1,4 +1,4 @@
-"""Find a program's gateway and credentials: in its arguments, in the environment, or in the shell's sign-in."""
+"""Find the gateway and credentials to use, from the arguments, the environment or the shell's saved sign-in."""
 
 from __future__ import annotations
 
@@ -24,9 +24,12 @@ VARIABLES = (config.PREFIX, "GRPC_SERVER_")
 def open_session(
     gateway: str | None, key: str | None, ca_file: str | os.PathLike[str] | None, tls: bool, retry_s: float | None
 ) -> Session:
-    """Prepare a connection; this sends nothing yet. Raises: SessionEnded without a key or sign-in; SettingsWrong."""
+    """Set up a session without sending anything yet.
+
+    Raises: SessionEnded if there's no key or saved sign-in; SettingsWrong.
+    """
     if key is not None and not key.strip():
-        # An empty key must not fall back to a sign-in, which would open the whole drive.
+        # An empty key must not fall back to the saved sign-in, which would give access to the whole drive.
         raise InvalidField(field="key", reason="must not be empty")
     key = key.strip() if key else given_key()
     retry_s = chosen_retry_s(retry_s)
@@ -36,14 +39,14 @@ def open_session(
         Path(file) if file else None,
         {name: value for name, value in os.environ.items() if name.startswith(VARIABLES)},
         {("tls", "ca_file"): os.fspath(ca_file)} if ca_file else None,
-        # This folder has no settings. Those in the working folder belong to the calling program.
+        # Deliberately a folder with no settings files. Any in the working directory belong to the calling program.
         folder=Path(__file__).parent,
         given=given,
     )
     store = SessionStore(config_folder())
     address = settings.gateway_address if gateway is None else gateway_address(gateway, "gateway")
-    # Like the shell, use the gateway of the last sign-in, unless an argument or a setting names one. An access key is
-    # never sent to a gateway that only a sign-in has chosen.
+    # Like the shell, default to the gateway of the last sign-in, unless an argument or setting specifies one. Never
+    # send an access key to a gateway that was only chosen because of a saved sign-in.
     if gateway is None and not key and not given & {("gateway", "host"), ("gateway", "port")}:
         address = usual_address(store, address, is_terminal=False)
     token = key or store.signed_in(address).session_token

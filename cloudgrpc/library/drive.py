@@ -1,4 +1,4 @@
-"""A drive as Python programs use it: paths in, plain values and file objects out."""
+"""The Python interface to a drive. Methods take paths and return plain values and file objects."""
 
 from __future__ import annotations
 
@@ -51,15 +51,16 @@ MODES = {kind + form for kind in "rwxa" for form in ("", "t", "b")}
 
 
 class Drive:
-    """A connection to one drive. Threads may share it. Close it, or use it as a context manager.
+    """A connection to a drive, which can be shared between threads. Close it when you're done, or use it as a context
+    manager.
 
-    A target is the full new path, or a folder with a slash at its end. Missing folders above it are created.
-    `if_version` makes a change only if the file has that version now, 0 meaning no file, and else raises VersionMoved.
-    `version` chooses an older content; 0 is the newest. `progress` gets the bytes that are done, and all bytes.
-    A call that fails raises a `CloudError`.
+    A `target` is either the full new path or a folder with a trailing slash. Missing parent folders are created. With
+    `if_version`, a change is only made if the file is currently at that version (0 means that the file must not exist);
+    otherwise VersionMoved is raised. `version` selects a previous version, and 0 means the latest. `progress` is called
+    with the bytes transferred so far and the total bytes. A failed call raises a `CloudError`.
     """
 
-    # The modules for transfers are imported on first use, which keeps the start short.
+    # The transfer modules are imported on first use, to keep startup fast.
 
     def __init__(
         self,
@@ -72,11 +73,12 @@ class Drive:
         flush: bool = False,
         retry_s: float | None = None,
     ) -> None:
-        """Prepare a connection; the first call opens it.
+        """Set up the connection, which is opened by the first call.
 
-        `gateway`: HOST:PORT. `key`: an access key. Both default to the environment, and then to the shell's sign-in.
-        `ca_file`: trust this authority. `tls`: trust the system's authorities. `limit_bytes_s`: for each transfer.
-        `flush`: wait until large downloads are on the disk, too. `retry_s`: how long to wait for a dropped line.
+        `gateway`: HOST:PORT. `key`: an access key. Both default to the environment variables, and then to the shell's
+        saved sign-in. `ca_file`: a certificate authority (CA) to trust. `tls`: trust the system's CAs. `limit_bytes_s`:
+        the speed limit for each transfer. `flush`: wait for large downloads to be flushed to disk, too. `retry_s`: how
+        long to wait for a dropped connection to come back.
         """
         if limit_bytes_s is not None and limit_bytes_s < 1:
             raise InvalidField(field="limit_bytes_s", reason="must be at least 1")
@@ -85,7 +87,7 @@ class Drive:
         self._session = open_session(gateway, key, ca_file, tls, retry_s)
 
     def close(self) -> None:
-        """Close the connection. Calls that are still running fail."""
+        """Close the connection. Any calls still in progress will fail."""
         self._session.gateway.close()
 
     def __enter__(self) -> Self:
@@ -98,7 +100,7 @@ class Drive:
         return f"Drive({self._session.gateway.address!r})"
 
     def stat(self, path: StrPath) -> Entry:
-        """Return a file or folder. Raises: Missing."""
+        """Return information about a file or folder. Raises: Missing."""
         return records.entry_of(self._paths.find(path))
 
     def exists(self, path: StrPath) -> bool:
@@ -110,44 +112,52 @@ class Drive:
         return True
 
     def ls(self, path: StrPath = "/") -> Iterator[Entry]:
-        """Yield what a folder contains, folders first, each kind in natural order. For a file, yield the file."""
+        """Yield a folder's contents: folders first and then files, each in natural sort order.
+
+        If `path` is a file, yield just that file.
+        """
         paths = self._paths
         place = paths.find(path)
         return map(records.entry_of, paths.places.children(place) if place.is_folder else [place])
 
     def find(self, path: StrPath = "/", *, name: str = "", newer_than: datetime | None = None) -> Iterator[Entry]:
-        """Yield everything below a folder, unsorted. `name`: a pattern or a part of the name, whatever its accents."""
+        """Yield everything in a folder and its subfolders, in no particular order.
+
+        `name`: a pattern or part of a name to search for, ignoring accents.
+        """
         request = pb.SearchFilesRequest(name=name, newer_than=_time_text(newer_than))
         pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
         return (records.entry_of(place) for page in pages for place in page)
 
     def favourites(self) -> Iterator[Entry]:
-        """Yield your favourites by their paths, also those in shares."""
+        """Yield your favourites sorted by path, including those shared with you."""
         return map(records.entry_of, favourites.favourites(self._session))
 
     def set_favourite(self, path: StrPath, *, enabled: bool) -> None:
-        """Add a file or folder to your favourites, or remove it from them."""
+        """Add a file or folder to your favourites, or remove it from your favourites."""
         favourites.set_favourite(self._session, self._paths.find(path), is_favourite=enabled)
 
     def storage(self) -> Storage:
-        """Return the account's quota and its use."""
+        """Return the account's quota and usage."""
         info = storage_info(self._session)
         free_bytes = max(0, info.allocated_bytes - info.used_bytes + info.freeable_bytes)
         return Storage(info.allocated_bytes, info.used_bytes, free_bytes, info.auto_free)
 
     def set_auto_free(self, *, enabled: bool) -> None:
-        """Choose whether an upload that does not fit deletes the oldest trash and versions. It needs a sign-in."""
+        """Set whether the oldest trash items and versions are deleted when an upload doesn't fit.
+        This requires a sign-in rather than an access key.
+        """
         set_auto_free(self._session, is_on=enabled)
 
     def history(self, folder: StrPath | None = None) -> Iterator[Event]:
-        """Yield the events of the drive and the account, or anybody's changes in a folder, newest first."""
+        """Yield your drive and account events, or everyone's changes in `folder`, newest first."""
         pages = history.event_pages(self._session, 0, "" if folder is None else self._paths.find(folder).entry_id)
         return (records.event_of(entry) for page in pages for entry in page)
 
     def upload(
         self, local: StrPath, target: StrPath = "/", *, if_version: int | None = None, progress: Progress | None = None
     ) -> Transferred:
-        """Upload a file, or resume its interrupted upload. An existing file gets a new version."""
+        """Upload a file, resuming the upload if it was interrupted. An existing file gets a new version."""
         from cloudgrpc.client.transfers.file_source import source_of
 
         with source_of(_local(local)) as source:
@@ -155,7 +165,10 @@ class Drive:
             return self._store(source, address, self._paths.for_upload(address, if_version), if_version, progress)
 
     def uploads(self) -> Iterator[Upload]:
-        """Yield your unfinished uploads, and those of others to your drive. Each holds quota for its whole size."""
+        """Yield your unfinished uploads, and other people's unfinished uploads to your drive.
+
+        Each upload reserves quota for its full size.
+        """
         return (records.upload_of(*found) for found in uploads.with_folders(self._session))
 
     def drop_upload(self, upload: Upload) -> None:
@@ -165,7 +178,10 @@ class Drive:
     def download(
         self, path: StrPath, local: StrPath = ".", *, version: int = 0, progress: Progress | None = None
     ) -> Transferred:
-        """Download a file to a local path or into a folder, or resume that. It appears when it is verified."""
+        """Download a file to a local path or folder, resuming the download if it was interrupted.
+
+        The file only appears once it has been verified.
+        """
         from cloudgrpc.client.transfers.local_files import local_fault
 
         target = _local(local)
@@ -190,9 +206,9 @@ class Drive:
         exclude: Sequence[str] = (),
         progress: Progress | None = None,
     ) -> Synced:
-        """Upload the new and changed contents of a local folder into the folder `path`.
+        """Upload the new and changed contents of a local folder to the folder `path`.
 
-        `delete`: move what only the drive has to the trash. `exclude`: patterns as in .gitignore.
+        `delete`: move anything that doesn't exist locally to the trash. `exclude`: .gitignore-style patterns.
         """
         from cloudgrpc.library.folders import sync_folder
 
@@ -208,7 +224,10 @@ class Drive:
         exclude: Sequence[str] = (),
         progress: Progress | None = None,
     ) -> Synced:
-        """Do as `upload_folder` in the other direction. `delete` deletes local files permanently."""
+        """Download the new and changed contents of the folder `path` to a local folder.
+
+        The options are the same as for `upload_folder`, except that `delete` deletes local files permanently.
+        """
         from cloudgrpc.library.folders import sync_folder
 
         with self._operation(progress) as operation:
@@ -235,7 +254,7 @@ class Drive:
         if_version: int | None = None,
         progress: Progress | None = None,
     ) -> Transferred:
-        """Store bytes, the rest of a binary file object, or the pieces of an iterable."""
+        """Write a file from bytes, an iterable of bytes, or a binary file object (from its current position)."""
         from cloudgrpc.client.transfers.file_source import Spool
 
         address = parsed(path)
@@ -280,7 +299,10 @@ class Drive:
         errors: str | None = None,
         newline: str | None = None,
     ) -> IO[Any]:
-        """Open a file like the built-in `open`. A written file is stored when it is closed, unless its block failed."""
+        """Open a file, like the built-in `open`.
+
+        A file opened for writing is uploaded when it's closed, unless its `with` block raises an exception.
+        """
         if mode not in MODES:
             raise InvalidField(field="mode", reason=f"must be r, w, x or a, optionally with b (got {mode!r})")
         if ("r" not in mode and version) or (mode[0] in "rx" and if_version is not None):
@@ -293,19 +315,22 @@ class Drive:
         return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
 
     def mkdir(self, path: StrPath, *, exist_ok: bool = True) -> None:
-        """Create a folder and the missing folders above it. Raises: NameTaken, unless `exist_ok`."""
+        """Create a folder and any missing parent folders. Raises: NameTaken, unless `exist_ok` is set."""
         made: list[RemotePlace] = []
         folder = changes.make_folders(self._paths.places, str(parsed(path)), made.append)
         if not exist_ok and folder not in made:
             raise NameTaken(name=folder.path)
 
     def move(self, path: StrPath, target: StrPath, *, if_version: int | None = None) -> None:
-        """Move or rename a file or folder, with its versions and shares. Raises: NameTaken."""
+        """Move or rename a file or folder, keeping its versions and shares. Raises: NameTaken."""
         source = self._changeable(path, if_version)
         changes.move(self._session, source, self._paths.target(parsed(target, source.name)), if_version)
 
     def copy(self, path: StrPath, target: StrPath, *, replace: bool = False) -> None:
-        """Copy a file or folder without a transfer. `replace`: give an existing file a version. Raises: NameTaken."""
+        """Copy a file or folder on the server, without transferring its content.
+
+        `replace`: if the target file exists, save the copy as a new version of it. Raises: NameTaken.
+        """
         source = self._changeable(path, None)
         changes.copy(self._session, source, self._paths.target(parsed(target, source.name)), replace)
 
@@ -318,7 +343,10 @@ class Drive:
         if_version: int | None = None,
         if_match: str = "",
     ) -> None:
-        """Move a file or folder to the trash, or delete it permanently. Raises: FolderNotEmpty, unless `recursive`."""
+        """Move a file or folder to the trash, or delete it permanently.
+
+        Raises: FolderNotEmpty, unless `recursive` is set.
+        """
         place = self._changeable(path, if_version)
         changes.remove(
             self._session,
@@ -342,15 +370,18 @@ class Drive:
         return map(records.version_of, history.versions(self._session, self._paths.file(path)))
 
     def restore_version(self, path: StrPath, version: int, *, if_version: int | None = None) -> int:
-        """Make an older content the newest again, and return its new number."""
+        """Restore a previous version as the latest one, and return its new version number."""
         return history.restore_version(self._session, self._paths.file(path), version, if_version)
 
     def remove_version(self, path: StrPath, version: int, *, if_match: str = "") -> None:
-        """Permanently delete an older version."""
+        """Permanently delete a previous version."""
         history.delete_version(self._session, self._paths.file(path), version, if_match)
 
     def remove_older_versions(self, path: StrPath = "/", *, if_match: str = "") -> int:
-        """Permanently delete the older versions of a file, or of all files below a folder. Return the freed bytes."""
+        """Permanently delete the previous versions of a file, or of every file under a folder.
+
+        Returns the number of bytes freed.
+        """
         return history.delete_older_versions(self._session, self._paths.find(path), if_match).bytes
 
     def preview_remove_older_versions(self, path: StrPath = "/") -> Loss:
@@ -358,21 +389,24 @@ class Drive:
         return records.loss_of(losses.preview_previous_versions(self._session, self._paths.find(path)))
 
     def trash(self) -> Iterator[TrashItem]:
-        """Yield what is in the trash, newest first."""
+        """Yield the items in the trash, newest first."""
         return (records.trash_item_of(entry) for page in history.trash_pages(self._session) for entry in page)
 
     def restore(self, item: TrashItem, target: StrPath | None = None) -> str:
-        """Restore an item to its former place or to `target`, and return its path. Raises: NameTaken, PlaceGone."""
+        """Restore an item from the trash to its original location or to `target`, and return its path.
+
+        Raises: NameTaken, PlaceGone.
+        """
         if target is None:
             return history.restore(self._session, item.id, None, "")
         there = self._paths.target(parsed(target, parsed(item.path).name))
         return history.restore(self._session, item.id, there.folder, there.name)
 
     def restore_since(self, since: datetime) -> int:
-        """Restore everything that was deleted since a moment, and return how many items that were.
+        """Restore everything deleted since the given time, and return the number of items restored.
 
-        A taken name gets a number, and an item whose folder is gone goes to the root folder. An item whose path would
-        be too long stays in the trash.
+        If an item's name is already taken, a number is added to it. If its folder no longer exists, it's restored to
+        the root folder. If its path would be too long, it stays in the trash.
         """
         return history.restore_since(self._session, _time_text(since)).restored
 
@@ -386,10 +420,10 @@ class Drive:
         trash_photos: bool = False,
         if_match: str = "",
     ) -> Rewind:
-        """Put a folder back to a moment of the last 30 days, and return what changes. `dry_run`: change nothing.
+        """Rewind a folder to a point in time within the last 30 days, and return the changes.
 
-        `reveal`: also bring back what a link or share would then show for the first time.
-        `trash_photos`: also move the photos and videos that were added since to the trash.
+        `dry_run`: only preview the changes. `reveal`: also restore items that a link or share would then expose for the
+        first time. `trash_photos`: also move photos and videos added since that time to the trash.
         """
         folder = self._paths.find(path)
         preview = history.preview_rewind(
@@ -398,12 +432,12 @@ class Drive:
         return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview, if_match=if_match))
 
     def undo_rewind(self, *, dry_run: bool = False, reveal: bool = False, if_match: str = "") -> Rewind:
-        """Rewind the folder of the last rewind to the moment before it."""
+        """Undo the last rewind, by rewinding the same folder to the point just before it."""
         preview = history.preview_rewind(self._session, reveal=reveal, trash_photos=False)
         return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview, if_match=if_match))
 
     def empty_trash(self, *, if_match: str = "") -> int:
-        """Permanently delete everything in the trash, and return how many bytes that freed."""
+        """Permanently delete everything in the trash, and return the number of bytes freed."""
         return history.empty_trash(self._session, if_match).bytes
 
     def preview_empty_trash(self) -> Loss:
@@ -413,7 +447,7 @@ class Drive:
     def share(
         self, path: StrPath, email: str, *, write: bool = False, until: datetime | None = None, notify: bool = False
     ) -> None:
-        """Share a file or folder with a person. `notify`: tell them by mail."""
+        """Share a file or folder with someone. `notify`: send them an email about it."""
         permission = "write" if write else "read"
         sharing.share(self._session, self._paths.find(path), email, permission, _time_text(until), notify=notify)
 
@@ -422,32 +456,38 @@ class Drive:
         return records.entry_of(self._paths.places.by_id(sharing.join(self._session, link)))
 
     def unshare(self, path: StrPath, email: str) -> None:
-        """Stop sharing a file or folder with a person."""
+        """Stop sharing a file or folder with someone."""
         sharing.unshare(self._session, self._paths.find(path), email)
 
     def shares(self) -> Iterator[Share]:
-        """Yield what this account shares with others, newest first."""
+        """Yield the items that this account shares with others, newest first."""
         return map(records.share_of, shared_by_me(self._session))
 
     def waiting_shares(self) -> Iterator[Share]:
-        """Yield the shares from people who are new to this account. `email` is the owner's."""
+        """Yield pending shares from people who are new to this account. `email` is the owner's email address."""
         owners = shared_with_me(self._session, "waiting").values()
         return (records.received_share_of(share.entry) for shares in owners for share in shares.values())
 
     def answer_shares(self, email: str, answer: Literal["accept", "decline", "block", "unblock"]) -> None:
-        """Answer what a person shares. All but declining hold for their later shares, too. Raises: ShareUnknown."""
+        """Accept, decline, block or unblock a person's shares.
+
+        Every answer except "decline" also applies to their future shares. Raises: ShareUnknown.
+        """
         sharing.answer(self._session, email, answer)
 
     def blocked(self) -> list[str]:
-        """Return the addresses whose shares are blocked."""
+        """Return the email addresses of the people whose shares you've blocked."""
         return sharing.blocked(self._session)
 
     def ended_shares(self) -> Iterator[Share]:
-        """Yield the ended shares that synced computers keep until `expires_at`. `email` is the owner's."""
+        """Yield shares that have ended, but that synced computers keep a copy of until `expires_at`.
+
+        `email` is the owner's email address.
+        """
         yield from map(records.ended_share_of, sharing.ended(self._session))
 
     def remove_ended_share(self, share: Share) -> None:
-        """Let synced computers delete their copy of an ended share, with the changes that they have not sent."""
+        """Let synced computers delete their copy of an ended share, including any changes not yet uploaded."""
         for one in sharing.ended(self._session):
             if records.ended_share_of(one).path == share.path:
                 sharing.remove_ended(self._session, one)
@@ -461,7 +501,10 @@ class Drive:
         password: str | None = None,
         max_downloads: int | None = None,
     ) -> Link:
-        """Create a public link, or with "join_read" and "join_write" an invitation link to a folder."""
+        """Create a public link.
+
+        If `access` is "join_read" or "join_write", create an invitation link to a folder instead.
+        """
         options = pb.LinkOptions(
             access=access, until=_time_text(until) or None, password=password, max_downloads=max_downloads
         )
@@ -472,7 +515,7 @@ class Drive:
         return map(records.link_of, sharing.links(self._session))
 
     def end_link(self, link: Link) -> None:
-        """End a public link."""
+        """Disable a public link."""
         sharing.end_link(self._session, link.id)
 
     @property
@@ -485,10 +528,10 @@ class Drive:
         return place
 
     def _operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> Operation:
-        """Prepare one transfer, which reports to `progress` and can be cancelled on its own.
+        """Set up a single transfer, which reports to `progress` and can be cancelled independently.
 
-        `may_grow`: a file that is appended to meanwhile is stored as it was opened, instead of raising FileChanged.
-        `owns_process=False` leaves the calling program's memory allocator alone.
+        `may_grow`: if a file is appended to during the upload, store it as it was when opened instead of raising
+        FileChanged. `owns_process=False` leaves the calling program's memory allocator alone.
         """
         from cloudgrpc.client.transfers.transfer import Transfers
 
@@ -501,16 +544,16 @@ class Drive:
     def _store(
         self, source: Source, address: Address, place: RemotePlace, if_version: int | None, progress: Progress | None
     ) -> Transferred:
-        """Upload `source` to `address`, and resume an interrupted upload of a large file.
+        """Upload `source` to `address`. For a large file, resume any interrupted upload.
 
-        `place` is the file to replace, or else the folder of the new file. `if_version`: the version that the drive's
-        file must have, with 0 for no file.
+        `place` is the file to replace or, for a new file, its parent folder. `if_version`: the version that the remote
+        file must be at, or 0 if it must not exist.
         """
         from cloudgrpc.client.transfers.file_source import LONG_BYTES
 
         source.name = address.name
-        # The upload names the folder, because a file's own ID would follow the file if it is moved meanwhile. Only a
-        # file that is shared without its folder must be named by its ID.
+        # Upload by folder ID, because a file ID would follow the file if it were moved during the upload. The file ID
+        # is only needed when a file is shared without its folder.
         into = place.file.parent_folder_id if place.file and not address.parent.is_shared_list else place.entry_id
         with self._operation(progress) as operation:
             unfinished = operation.transfers.unfinished() if source.size > LONG_BYTES else None
@@ -526,10 +569,10 @@ class Drive:
             return FileReader(RemoteFile(operation.transfers, self._paths.file(path), version))
 
     def _writer(self, address: Address, mode: str, if_version: int | None) -> FileWriter:
-        """Return a file object that collects its content in a temporary file, and uploads it when it is closed.
+        """Return a file object that buffers its content in a temporary file and uploads it on close.
 
-        The modes "x" and "a" expect the version that exists now, with 0 for none, so that a concurrent change fails
-        instead of being overwritten. "a" first downloads the present content.
+        Modes "x" and "a" require the file to stay at its current version (0 if it doesn't exist), so that a concurrent
+        change causes an error instead of being overwritten. Mode "a" downloads the existing content first.
         """
         from cloudgrpc.client.transfers.file_source import Spool
 
@@ -557,7 +600,7 @@ class Drive:
 
 def _local(path: StrPath) -> Path:
     if not os.fspath(path):
-        # `Path` would take the empty text for the working folder.
+        # `Path` would treat an empty string as the working directory.
         raise InvalidField(field="local", reason="must not be empty")
     return Path(path)
 
@@ -567,7 +610,7 @@ def _pieces(data: bytes | BinaryIO | Iterable[bytes]) -> Iterable[bytes]:
         raise TypeError("data must be bytes, not text")
     if isinstance(data, bytes | bytearray | memoryview):
         return [bytes(data)]
-    # Iterating over a file yields lines, which may have any size.
+    # Iterating over a file would yield lines, which can be arbitrarily long.
     return iter(partial(data.read, PIECE_BYTES), b"") if hasattr(data, "read") else iter(data)
 
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 class FileReader(io.BufferedReader):
     """A file that is open for reading. `size` is its length in bytes."""
 
-    # This is the fsspec file system that opened the file.
+    # The fsspec file system that opened the file.
     fs: object = None
 
     def __init__(self, raw: RemoteFile) -> None:
@@ -25,23 +25,23 @@ class FileReader(io.BufferedReader):
 
 
 class FileWriter(io.BufferedWriter):
-    """A file that is open for writing. The content collects in a temporary file, and `close` stores it.
+    """A file that is open for writing. The content is buffered in a temporary file, and `close` uploads it.
 
-    Nothing is stored if a `with` block ends with an exception, or if a file of `Drive.open` is never closed.
+    Nothing is uploaded if a `with` block raises an exception, or if a file opened with `Drive.open` is never closed.
     """
 
     mode = "wb"
-    # This is the fsspec file system that opened the file.
+    # The fsspec file system that opened the file.
     fs: object = None
 
     def __init__(self, path: str, store: Callable[[int], object]) -> None:
-        """`store` uploads the content of a file descriptor."""
+        """Create the temporary file. `store` is called with its file descriptor to upload the content."""
         import tempfile
 
         super().__init__(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115 - closed with this object
         self.path = path
         self._store = store
-        # With this flag, `close` leaves the file open for `commit` or `discard`.
+        # If set, `close` leaves the file open until `commit` or `discard` is called.
         self.is_deferred = False
 
     @property
@@ -53,7 +53,7 @@ class FileWriter(io.BufferedWriter):
             self.commit()
 
     def commit(self) -> None:
-        """Store the content as the file's next version, and close the file."""
+        """Upload the content as the file's next version, and close the file."""
         if not self.closed:
             try:
                 self.flush()
@@ -62,7 +62,7 @@ class FileWriter(io.BufferedWriter):
                 self.discard()
 
     def discard(self) -> None:
-        """Close the file and store nothing."""
+        """Close the file without uploading anything."""
         self.raw.close()
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
@@ -71,11 +71,11 @@ class FileWriter(io.BufferedWriter):
         self.close()
 
     def _dealloc_warn(self, _: object) -> None:
-        """Stay silent when a text wrapper goes away while its deferred file is still open."""
+        """Suppress the warning when a text wrapper is garbage-collected while its deferred file is still open."""
 
     def __del__(self) -> None:
         if self.fs is not None and not self.is_deferred:
-            # fsspec relies on this commit, because its compressors leave the file below them open.
+            # fsspec relies on this commit, because its compressors don't close the underlying file.
             self.commit()
         elif not self.closed:
             self.discard()
@@ -83,7 +83,9 @@ class FileWriter(io.BufferedWriter):
 
 
 class TextWriter(io.TextIOWrapper):
-    """Writes text to a FileWriter. A plain wrapper would close it, and so store half a file, after an exception."""
+    """Writes text to a FileWriter. After an exception, a plain wrapper would close the writer and upload a partial
+    file.
+    """
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind and isinstance(self.buffer, FileWriter):

@@ -1,4 +1,4 @@
-"""The drive as an fsspec file system, `cloudgrpc://PATH`. fsspec loads this module by its entry point."""
+"""An fsspec file system for `cloudgrpc://PATH` URLs. fsspec loads this module through its entry point."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ class CachedReader(AbstractBufferedFile):  # type: ignore[misc]  # fsspec has no
 
 
 class CompressingWriter(io.BufferedIOBase):
-    """Stores its file when it is closed. Python's compressors leave the file below them open."""
+    """A compressor wrapper that uploads the file on close. Python's compressors don't close the underlying file."""
 
     mode = "wb"
 
@@ -103,7 +103,7 @@ class CompressingWriter(io.BufferedIOBase):
 
 @contextmanager
 def _os_errors() -> Iterator[None]:
-    """Raise the errors that users of fsspec catch, such as FileNotFoundError."""
+    """Convert a CloudError to the OSError that fsspec users expect, such as FileNotFoundError."""
     try:
         yield
     except errors.CloudError as error:
@@ -115,7 +115,7 @@ def _os_errors() -> Iterator[None]:
 
 
 class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no type annotations
-    """A drive for fsspec. The options are those of Drive. Listings are not cached."""
+    """An fsspec file system backed by a drive. It takes the same options as Drive. Listings aren't cached."""
 
     protocol = "cloudgrpc"
     root_marker = "/"
@@ -159,7 +159,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
         return [_info(entry) if detail else entry.path for entry in self.drive.ls(self._strip_protocol(path))]
 
-    # fsspec's versions of the next four swallow errors, so that an outage would look like missing data.
+    # fsspec's versions of the next four methods swallow errors, which would make an outage look like missing data.
 
     def exists(self, path: str, **_: Any) -> bool:
         return self._type(path) is not None
@@ -175,7 +175,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     ) -> Any:
         return super().walk(path, maxdepth, topdown, on_error or _raise_unless_missing, **options)
 
-    # In the next five, a name that exists comes before a pattern.
+    # In the next five methods, an existing name takes precedence over a glob pattern.
 
     def glob(self, path: str, maxdepth: int | None = None, **options: Any) -> Any:
         plain = self._strip_protocol(path)
@@ -208,7 +208,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         **options: Any,
     ) -> None:
         pairs = pair_up(LocalFileSystem(), lpath, self, rpath, recursive=recursive, maxdepth=maxdepth)
-        # Batches know neither options nor fsspec's transactions. With these, every file goes through `put_file`.
+        # Batches don't support options or fsspec transactions. If either is used, every file goes through `put_file`.
         batchable = {}
         if not options and not self._intrans:
             for pair in pairs:
@@ -227,10 +227,11 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         maxdepth: int | None = None,
         **options: Any,
     ) -> None:
-        # This collects the names that the local disk cannot hold. They are raised after the other files have arrived.
+        # Errors for names that aren't valid on the local disk. They're raised after the other files have been
+        # downloaded.
         unfit: list[errors.CloudError] = []
         pairs = pair_up(self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth, unfit=unfit)
-        # Batches need each file's size and ID. They know no options, so with those every file goes through
+        # Batches need each file's size and ID. They don't support options, so if any are given, every file goes through
         # `get_file`.
         with ThreadPoolExecutor(WORKERS) as pool:
             infos = [] if options else list(pool.map(lambda pair: pair.info or self.info(pair.source), pairs))
@@ -273,7 +274,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
 
     @_os_errors()
     def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
-        """Move to the trash. A folder becomes one item there, so that it can be restored as a whole."""
+        """Move files or folders to the trash. A folder becomes a single item, so it can be restored as a whole."""
         if maxdepth is not None:
             super().rm(path, recursive, maxdepth)
             return
@@ -289,7 +290,10 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
 
     @_os_errors()
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:  # noqa: ARG002 - a folder always moves as a whole
-        """Move within the drive. fsspec would copy and delete, which needs storage and loses versions and shares."""
+        """Move files or folders on the server.
+
+        fsspec's default is to copy and then delete, which needs extra storage and loses versions and shares.
+        """
         if maxdepth is not None:
             raise ValueError("mv doesn't support maxdepth because it always moves entire folders")
         if isinstance(path2, list):
@@ -301,7 +305,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         is_into = is_many or str(path2).endswith("/") or self.isdir(target)
         moved: set[PurePosixPath] = set()
         for source in self.expand_path(path1) if is_many else [self._strip_protocol(path1)]:
-            # An item whose folder was moved already has moved with it.
+            # Skip items that have already been moved along with a parent folder.
             if source != target and moved.isdisjoint(PurePosixPath(source).parents):
                 self._move_or_replace(source, f"{target}/{PurePosixPath(source).name}" if is_into else target)
                 moved.add(PurePosixPath(source))
@@ -351,7 +355,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         compression: str | None = None,
         **options: Any,
     ) -> Any:
-        # Compressed writing needs its own wrapper, because a compressor would not close, and so not store, the file.
+        # Compressed writes need a wrapper, because a compressor doesn't close the file, so it wouldn't be uploaded.
         writes_bytes = "r" not in mode and "b" in mode
         codec = get_compression(stringify_path(path), compression) if writes_bytes else None
         if not codec:
@@ -361,9 +365,10 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
 
     @_os_errors()
     def _open(self, path: str, mode: str = "rb", *, autocommit: bool = True, version: int = 0, **options: Any) -> Any:
-        """Open a file for fsspec. Without `autocommit`, as in a transaction, a written file is stored only by `commit`.
+        """Open a file for fsspec.
 
-        A reader goes through one of fsspec's caches only if `cache_type` asks for it.
+        Without `autocommit`, as in a transaction, a written file is only uploaded by `commit`. Reads only go through
+        one of fsspec's caches if `cache_type` is given.
         """
         try:
             file = cast("FileReader | FileWriter", self.drive.open(path, mode, version=version))
@@ -385,9 +390,10 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             return None
 
     def _move_or_replace(self, source: str, target: str) -> None:
-        """Move a file or folder. If a file's target exists, make the content its next version and trash the source.
+        """Move a file or folder, replacing the target if it's an existing file.
 
-        The drive's own move never replaces anything, but users of fsspec expect that it does.
+        In that case, the source's content becomes the target's next version and the source is moved to the trash.
+        `Drive.move` never replaces anything, but fsspec users expect a move to do so.
         """
         try:
             self.drive.move(source, target)
@@ -407,13 +413,13 @@ def _transfer(
     callback: Callback,
     **options: Any,
 ) -> None:
-    """Transfer the small files in batches with `many`, and then each of the other pairs with `one`.
+    """Transfer the small files in batches with `many`, then each remaining pair with `one`.
 
-    `files` has the pairs that may go into a batch if they are small, by their targets.
+    `files` contains the pairs that can be batched if they're small enough, keyed by target path.
     """
     small = {target: file for target, file in files.items() if file.size <= SMALL_FILE_BYTES}
 
-    # The batches also create the folders above their files.
+    # Batches also create their files' parent folders.
     covered_by_batches = set(small)
     for target in small:
         covered_by_batches.update(str(folder) for folder in PurePosixPath(target).parents)

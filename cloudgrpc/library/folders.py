@@ -1,4 +1,4 @@
-"""Upload and download folders for programs, as the shell's `sync` does."""
+"""Upload and download folders for the Python library, like the shell's `sync` command."""
 
 from __future__ import annotations
 
@@ -33,7 +33,10 @@ def sync_folder(
     is_up: bool,
     delete: bool,
 ) -> Synced:
-    """Sync a local folder and one in the drive. Raises: the first failure, with the others as notes; SyncClash."""
+    """Sync a local folder with a remote one.
+
+    Raises: the first error, with any others attached as notes; SyncClash.
+    """
     if is_up and not folder.is_dir():
         raise LocalFile(path=folder, reason="isn't a folder")
     session = paths.places.session
@@ -43,12 +46,12 @@ def sync_folder(
         try:
             paths.places.at(address)
         except Missing:
-            # This creates the missing folders above the target. The sync creates the target itself.
+            # Create the target's missing parent folders. The sync creates the target itself.
             paths.target(address)
     drive = DriveSide(paths.places, str(address), excludes, is_target=is_up)
     local = LocalSide(folder, excludes, with_links=keeps_attributes(session))
     way = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
-    # An empty source may be a disk that is not mounted, and must not wipe the target.
+    # An empty source could be an unmounted disk, so don't let it wipe the target.
     if delete and sync.would_empty(way):
         raise InvalidField(
             field="delete", reason=f"{way.source.path} is empty, so everything in {way.target.path} would be deleted"
@@ -60,7 +63,7 @@ def sync_folder(
 
 
 def raise_first(failures: Sequence[CloudError]) -> None:
-    """Raise the first failure, if there is one, with the others as notes."""
+    """Raise the first error, if there is one, with the others attached as notes."""
     if failures:
         first, *others = failures
         for other in others:

@@ -1,4 +1,4 @@
-"""Report the progress of one transfer to a program, and let the program stop it."""
+"""Report a transfer's progress to the calling program, and let the program cancel it."""
 
 from __future__ import annotations
 
@@ -12,15 +12,17 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.transfer import Transfers
 
-# This function receives the bytes that are done, and all bytes.
+# A callback that receives the bytes transferred so far and the total bytes.
 Progress = Callable[[int, int], object]
 
-# AsyncDrive completes this future when the task that waits for the current call is cancelled.
+# A future that AsyncDrive resolves when the task awaiting the current call is cancelled.
 CANCELLED: ContextVar[Future[BaseException]] = ContextVar("cancelled")
 
 
 class Operation:
-    """The meter of one transfer. As a context manager, it raises the reason for which the transfer was stopped."""
+    """The progress meter for one transfer. As a context manager, it raises the exception that stopped the transfer, if
+    any.
+    """
 
     def __init__(self, transfers: Transfers, progress: Progress | None) -> None:
         self.transfers = transfers

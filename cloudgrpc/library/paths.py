@@ -1,4 +1,4 @@
-"""Resolve the paths that programs give. Unlike typed words they are exact, and never an ID or a pattern."""
+"""Resolve paths passed to the library. Unlike shell arguments, they're always exact paths, never IDs or patterns."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ StrPath = str | os.PathLike[str]
 
 
 def parsed(path: StrPath, name: str = "") -> Address:
-    """Check and parse a path. `name` is added if the path ends with a slash. Raises: InvalidField."""
+    """Validate and parse a path, appending `name` if it ends with a slash. Raises: InvalidField."""
     text = path.as_posix() if isinstance(path, PurePath) else os.fspath(path)
     check_word(text)
     address = address_of(text + name if text.endswith("/") else text)
@@ -29,7 +29,7 @@ def parsed(path: StrPath, name: str = "") -> Address:
 
 
 class Paths:
-    """The look-ups of one operation."""
+    """Resolves the paths for a single operation."""
 
     def __init__(self, session: Session) -> None:
         self.places = Places(session, WorkingFolder(), is_loose=False)
@@ -44,15 +44,15 @@ class Paths:
         return found
 
     def target(self, address: Address) -> Target:
-        """Return the folder and the name for something new, after creating the folders that are missing."""
+        """Return the parent folder and name for a new file or folder, creating any missing parent folders."""
         if not address.names:
             raise InvalidField(field="path", reason=f"{address} doesn't include a name for the new file or folder")
         return Target(make_folders(self.places, str(address.parent)), address.name)
 
     def for_upload(self, address: Address, if_version: int | None) -> RemotePlace:
-        """Return the file that an upload replaces, or else its folder.
+        """Return the file that an upload will replace or, for a new file, its parent folder.
 
-        Raises: VersionMoved, which the gateway would report only after the whole transfer.
+        Raises: VersionMoved, which the gateway would only report after the whole transfer.
         """
         try:
             found = self.file(str(address))

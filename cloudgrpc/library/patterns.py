@@ -1,4 +1,4 @@
-"""Expand the paths of fsspec's calls. Unlike in fsspec, a name that exists is never a pattern."""
+"""Expand the paths passed to fsspec methods. Unlike in fsspec, an existing name is never treated as a pattern."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from cloudgrpc.system.files import SEPARATORS, SHORT_NAME, is_short_name
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# This is what `info` returns. It is empty where no listing has provided it.
+# The result of `info`. Empty for paths that didn't come from a listing.
 Info = dict[str, Any]
 
 
@@ -32,7 +32,10 @@ class Pair(NamedTuple):
 
 
 def pattern_of(fs: AbstractFileSystem, path: str) -> str | None:
-    """Return `path` with the wildcards in its existing beginning escaped, or None if no other wildcard is left."""
+    """Return `path` as a glob pattern, escaping any wildcards in the leading part that already exists.
+
+    Returns None if the rest of the path has no wildcards.
+    """
     start = path
     while is_pattern(start) and not fs.exists(start):
         start = posixpath.dirname(start)
@@ -41,7 +44,7 @@ def pattern_of(fs: AbstractFileSystem, path: str) -> str | None:
 
 
 def expand(fs: AbstractFileSystem, paths: list[str], recursive: bool, maxdepth: int | None) -> dict[str, Info]:
-    """Return what the paths name, sorted. Raises: FileNotFoundError if that is nothing."""
+    """Return the files and folders that match `paths`, sorted. Raises: FileNotFoundError if there are none."""
     if maxdepth is not None and maxdepth < 1:
         raise ValueError("maxdepth must be at least 1")
     found: dict[str, Info] = {}
@@ -73,9 +76,10 @@ def pair_up(
     maxdepth: int | None,
     unfit: list[CloudError] | None = None,
 ) -> list[Pair]:
-    """Return where each file and folder of a copy goes, by fsspec's rules, which are those of `cp`.
+    """Pair each file and folder in a copy with its target, following fsspec's rules (the same as `cp`).
 
-    `unfit`: the target is local. What its disk cannot hold is left out, and gets an error here.
+    Pass `unfit` when the target is local. Items whose names aren't valid on that disk are then left out, and an error
+    is appended to `unfit` for each.
     """
     plain: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
     plain_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
@@ -107,9 +111,9 @@ def pair_up(
 
 
 def _fitting(top: str, pairs: list[Pair], unfit: list[CloudError]) -> list[Pair]:
-    """Return the pairs whose names below the local path `top` the disk can hold.
+    """Return the pairs whose names, below the local path `top`, are valid on that disk.
 
-    Add an error to `unfit` for the rest.
+    Append an error to `unfit` for each of the others.
     """
     paths = [_names_below(top, pair.target) for pair in pairs]
     faults = _faults(top, paths)
@@ -128,17 +132,17 @@ def _names_below(top: str, path: str) -> tuple[str, ...]:
 
 
 def _faults(top: str, paths: list[tuple[str, ...]]) -> dict[tuple[str, ...], str]:
-    """Return the paths below `top` that the disk cannot hold, with reasons.
+    """Return the paths below `top` that aren't valid on that disk, each with a reason.
 
-    A folder's fault applies to its contents.
+    If a folder is invalid, so is everything in it.
     """
-    # Each folder gets its entry here before the folders in it, so the loop below works from the top down.
+    # Each folder is inserted before its subfolders, so the loop below works from the top down.
     children_by_folder: dict[tuple[str, ...], set[str]] = defaultdict(set)
     for names in paths:
         for depth, name in enumerate(names):
             children_by_folder[names[:depth]].add(name)
 
-    # Windows gives long names a second, short name such as PROGRA~1, with which a name of the drive can collide.
+    # Windows gives each long name a short alias such as PROGRA~1, which a remote name could collide with.
     may_collide_with_short_name = sys.platform == "win32" and any("~" in name for names in paths for name in names)
 
     faults: dict[tuple[str, ...], str] = {}

@@ -18,27 +18,27 @@ EPOCH = datetime.fromtimestamp(0, UTC)
 
 @dataclass(frozen=True)
 class Entry:
-    """A file or folder. A folder has size and version 0, and no checksum or MIME type."""
+    """A file or folder. For a folder, the size and version are 0, and there's no checksum or MIME type."""
 
     path: str
     name: str
-    # The ID stays the same after a move.
+    # An ID that stays the same when the entry is moved.
     id: str
     is_folder: bool
     size_bytes: int
     version: int
-    # The checksum has the form "blake3:<hex>".
+    # A checksum in the form "blake3:<hex>".
     checksum: str
     mime_type: str
     created_at: datetime | None
-    # This is the time of change that came with the file, or else that of its upload.
+    # The modification time uploaded with the file, or the upload time if there wasn't one.
     modified_at: datetime | None
     mode: int | None
-    # The target is "" unless the entry is a symbolic link.
+    # The target of a symbolic link, or "" for any other entry.
     link_target: str
-    # The permission is "own", "write" or "read".
+    # One of "own", "write" or "read".
     permission: str
-    # This is the size of a file, or that of all files in and below a folder.
+    # The size of a file, or the total size of all the files in a folder and its subfolders.
     total_bytes: int = 0
 
 
@@ -50,27 +50,29 @@ class Transferred:
     size_bytes: int
     version: int
     checksum: str
-    # An interrupted transfer had left this many bytes, which were not transferred again.
+    # The number of bytes reused from an interrupted transfer instead of being transferred again.
     resumed_bytes: int
 
 
 @dataclass(frozen=True)
 class Synced:
-    """What the upload or download of a folder did. The numbers count files; `deleted` also counts folders."""
+    """The result of uploading or downloading a folder. The counts are of files, except that `deleted` includes
+    folders.
+    """
 
     transferred: int
     transferred_bytes: int
-    # This many files were moved or copied within the drive, or only given another time or mode.
+    # The number of files that were moved or copied within the drive, or only had their time or mode updated.
     reused: int
     unchanged: int
     deleted: int
-    # This has a sentence for each thing that cannot be transferred, such as a socket.
+    # A message for each item that can't be transferred, such as a socket.
     skipped: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class Version:
-    """One content that a file has or had."""
+    """A current or previous version of a file."""
 
     number: int
     size_bytes: int
@@ -96,7 +98,7 @@ class Loss:
 
 @dataclass(frozen=True)
 class TrashItem:
-    """A deleted file or folder, with its former path."""
+    """A deleted file or folder, with its original path."""
 
     path: str
     id: str
@@ -108,12 +110,12 @@ class TrashItem:
 
 @dataclass(frozen=True)
 class Rewind:
-    """What a rewind changes, by action: "reverted", "restored", "moved", "trashed", "lost", "withheld" or "kept"."""
+    """The changes in a rewind, by action: "reverted", "restored", "moved", "trashed", "lost", "withheld" or "kept"."""
 
     counts: dict[str, int]
-    # Each action lists up to 100 paths.
+    # Up to 100 paths for each action.
     paths: dict[str, list[str]]
-    # This many changes could not be made.
+    # The number of changes that couldn't be made.
     failed: int
     # For `if_match` in the same rewind, after a dry run.
     change_token: str = ""
@@ -135,7 +137,7 @@ class Link:
 
     path: str
     id: str
-    # The URL gives access, so it stays out of logs.
+    # The URL grants access, so it's kept out of logs.
     url: str = field(repr=False)
     access: str
     state: str
@@ -145,11 +147,11 @@ class Link:
 
 @dataclass(frozen=True)
 class Storage:
-    """An account's quota and its use."""
+    """An account's quota and usage."""
 
     quota_bytes: int
     used_bytes: int
-    # An upload may take this many bytes, including what `auto_free` would delete for it.
+    # The space available for an upload, including what `auto_free` would free up for it.
     free_bytes: int
     auto_free: bool = False
 
@@ -158,13 +160,13 @@ class Storage:
 class Event:
     """Something that happened in the drive or the account."""
 
-    # An example of a type is "file.uploaded".
+    # The event type, such as "file.uploaded".
     type: str
     message: str
-    # The keys of the details depend on the type.
+    # Extra details, whose keys depend on the event type.
     details: dict[str, Any]
     created_at: datetime | None
-    # This is "" if the cluster caused the event.
+    # The email address of the person who caused the event, or "" if it was the cluster.
     created_by: str
 
 
@@ -173,14 +175,14 @@ class Upload:
     """An unfinished upload."""
 
     name: str
-    # This is None if the folder is gone, or no longer shared.
+    # The destination folder, or None if it no longer exists or is no longer shared.
     folder: str | None
     id: str
     size_bytes: int
     stored_bytes: int
     created_at: datetime | None
     expires_at: datetime | None
-    # If another person sends the file to your drive, this is that person's e-mail address.
+    # The uploader's email address, if someone else is uploading the file to your drive.
     sender: str | None = None
     is_through_link: bool = False
 

@@ -1,4 +1,4 @@
-"""Store the metadata of accounts, files and nodes in a database.
+"""Store account, file and node metadata in a database.
 
-All SQL is in this package. Callers run each public function as one transaction, see `db.Database`.
+All SQL lives in this package. Callers run each public function as a single transaction; see `db.Database`.
 """

@@ -1,4 +1,4 @@
-"""Insert many rows that come from a backup or another database."""
+"""Bulk-insert rows from a backup or another database."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cloudgrpc.meta.models import DATABASE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-# No value can look like this, because `ESCAPED` doubles every backslash.
+# No real value can look like this, because `ESCAPED` doubles every backslash.
 NULL = r"\N"
 
 ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
@@ -21,10 +21,10 @@ ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 @contextmanager
 def keeping_stamps() -> Iterator[None]:
-    """Let the block's rows keep the stamps and sizes that they bring along, which triggers would count again.
+    """Preserve the change tokens and sizes of rows inserted in the block, which triggers would count again.
 
-    A stamp is a value that changes with anything in or below a folder. On PostgreSQL, a setting switches the triggers
-    off. On SQLite, the changes that they have queued are deleted before the commit would apply them.
+    A change token is a value that changes whenever anything in or below a folder changes. On PostgreSQL, a setting
+    disables the triggers. On SQLite, the changes they queue are deleted before the commit can apply them.
     """
     if is_postgres():
         DATABASE.execute_sql("SET LOCAL cloudgrpc.copying = 'on'")
@@ -36,7 +36,7 @@ def keeping_stamps() -> Iterator[None]:
 
 
 def copy_in(cursor: Any, into: str, rows: Iterable[Sequence[Any]]) -> None:
-    """Insert into PostgreSQL. `into` is the table with its columns, such as "account (account_id, email)"."""
+    """Insert rows using PostgreSQL's COPY. `into` is the table and columns: "account (account_id, email)"."""
     columns = [_encode_column(values) for values in zip(*rows, strict=True)]
     lines = [*map("\t".join, zip(*columns, strict=True)), ""]
     cursor.copy_expert(f"COPY {into} FROM STDIN", io.StringIO("\n".join(lines)))

@@ -1,4 +1,4 @@
-"""Turn the settings of PostgreSQL into libpq's parameters, and describe how safe the connection is."""
+"""Convert the PostgreSQL settings to libpq parameters, and describe how secure the connection is."""
 
 from __future__ import annotations
 
@@ -23,20 +23,21 @@ PROTECTION = {
     "verify-ca": "encrypted, but the server's hostname isn't verified",
     VERIFIED: "encrypted and verified",
 }
-# With these, the server ends the sessions of a vanished machine after 30 s instead of two hours. They are set by SQL,
-# because poolers refuse libpq's `options`.
+# These make the server close the sessions of an unreachable machine after 30 s instead of two hours. They're set with
+# SQL because connection poolers reject libpq's `options`.
 SERVER_KEEPALIVES = (
     "SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;"
     " SET tcp_user_timeout = 30000"
 )
-# A failed connection has no error code. libpq in psycopg2's wheel and PgBouncer are not translated, so their words tell
-# of faults that waiting does not mend.
+# Errors that won't go away by waiting. Connection failures have no error code, so we match the text. That works because
+# neither PgBouncer nor the libpq in psycopg2's wheel translates its messages.
 WRONG_SETTINGS = re.compile("no password|certificate|SSL was required|authentication failed|no such (database|user)")
 
-# libpq puts two spaces between the severity of a server's error and its text.
+# libpq puts two spaces between a server error's severity and its text.
 SERVER_TEXT = re.compile(r"\S ?:  (.*)")
 
-# These quote a name, too, but pass. In other languages they end a start, with the words of the server.
+# These errors also quote a name, but are temporary. If the server reports them in another language, startup fails with
+# the server's message.
 PASSING = re.compile("too many connections|not currently accepting")
 
 UNREADABLE_REFUSAL = (
@@ -46,7 +47,7 @@ UNREADABLE_REFUSAL = (
 
 
 class Connection(psycopg2.extensions.connection):
-    """A connection whose failure is readable even if the server does not answer in UTF-8, as on Windows."""
+    """A connection that raises readable errors even if the server doesn't respond in UTF-8, as on Windows."""
 
     def __init__(self, *args: Any) -> None:
         try:
@@ -54,23 +55,23 @@ class Connection(psycopg2.extensions.connection):
         except UnicodeDecodeError as error:
             raise psycopg2.OperationalError(error.object.decode("cp1252", errors="replace")) from None
         except psycopg2.OperationalError as error:
-            # Before 3.11.5, Python drops a message that it cannot decode, and leaves an error without any text.
+            # Before 3.11.5, Python drops a message that it can't decode, leaving an error with no text.
             if error.args:
                 raise
             raise psycopg2.OperationalError(UNREADABLE_REFUSAL) from None
 
 
 def is_pooled(opened: psycopg2.extensions.connection) -> bool:
-    """Return whether a pooler is in between. It makes up the process ID that it reports, so the server's differs."""
+    """Return whether the connection goes through a pooler, which reports a made-up backend process ID."""
     with opened.cursor() as asking:
         asking.execute("SELECT pg_backend_pid()")
         return asking.fetchone() != (opened.info.backend_pid,)
 
 
 def parameters(settings: config.Database, program: str) -> dict[str, Any]:
-    """Return the parameters for connecting to PostgreSQL. Its list of connections shows the name `program`."""
+    """Return the PostgreSQL connection parameters. `program` appears in the server's list of connections."""
     servers = settings.servers
-    # libpq takes a parameter that is None from its own environment variables.
+    # For parameters that are None, libpq falls back to its own environment variables.
     return {
         **hosts_and_ports(servers),
         "user": settings.user,
@@ -79,8 +80,8 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
         "sslrootcert": _authorities(settings),
         "target_session_attrs": settings.target_session_attrs or ("read-write" if len(servers) > 1 else None),
         "connect_timeout": 5,
-        # Without these settings, a running call would notice only after 15 minutes that the server is gone. An idle
-        # connection would notice it after two hours.
+        # Without these settings, it would take a running query 15 minutes to notice that the server is gone, and an
+        # idle connection two hours.
         "keepalives_idle": 5,
         "keepalives_interval": 5,
         "keepalives_count": 2,
@@ -95,9 +96,10 @@ def hosts_and_ports(servers: list[tuple[str, int]]) -> dict[str, str]:
 
 
 def is_misconfigured(reason: str, settings: config.Database) -> bool:
-    """Return whether a connection failed because of a wrong password, name or certificate.
+    """Return whether a connection failed because of an incorrect password, name or certificate.
 
-    In every language, a server that refuses a user or a database quotes its name. A starting or full one does not.
+    In every language, a server that rejects a user or database quotes its name. A server that's starting up or full
+    doesn't.
     """
     said = SERVER_TEXT.search(reason)
     quoted = rf"[^\w\s]\s?({re.escape(settings.user)}|{re.escape(settings.name)})\s?[^\w\s]"
@@ -127,7 +129,7 @@ def is_exposed(settings: config.Database) -> bool:
 
 
 def concerns(settings: config.Database) -> list[Concern]:
-    """Return a warning if the connection is exposed although no operator chose that."""
+    """Return a warning if the connection is exposed and the admin didn't explicitly choose that."""
     return [DatabaseExposed(protection=protection(settings))] if not settings.sslmode and is_exposed(settings) else []
 
 
@@ -136,16 +138,16 @@ def _sslmode(settings: config.Database) -> str:
 
 
 def _authorities(settings: config.Database) -> str | None:
-    """Return the file of the certificate authorities that libpq must trust, or None to leave the choice to libpq.
+    """Return the CA file that libpq should trust, or None to let libpq choose.
 
-    The system's authorities are used only for "verify-full", and only if libpq has no file of its own.
+    The system CAs are only used for "verify-full", and only if libpq has no CA file of its own.
     """
     if settings.ca_file:
         return str(Path(settings.ca_file).expanduser())
     own = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home
     if settings.sslmode != VERIFIED or "PGSSLROOTCERT" in os.environ or os.access(own, os.R_OK):
         return None
-    # libpq's own value "system" would look where the OpenSSL in psycopg2's wheel was built.
+    # Don't use libpq's "system" value, which looks in the path built into the OpenSSL in psycopg2's wheel.
     return ssl.get_default_verify_paths().cafile
 
 

@@ -59,23 +59,24 @@ COMMIT_AFTER_CPU_S = 0.1
 # `actions.large_operations` explains how to split larger work into steps.
 MAX_CHANGED_ROWS = 25_000
 
-# Each connection to SQLite keeps this many statements compiled.
+# The number of compiled statements cached by each SQLite connection.
 STATEMENTS = 512
 
 CONNECTIONS = 20
 
-# One account may run this many reads at once.
+# The maximum number of concurrent reads per account.
 READS_OF_ONE = 2
 
-# This many reads may run or be queued. With fewer, the reading threads would wait for each round of a busy event loop.
+# The maximum number of running or queued reads. With fewer, the reader threads would have to wait for each iteration of
+# a busy event loop.
 SQLITE_READS = 128
 
 LOCK_WAIT_S = 10
 
-# Every transaction that the current task runs begins with this function, which may refuse it.
+# A function that runs at the start of each of the current task's transactions and can reject it.
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
-# This is True while `Database.look` runs a function in the event loop.
+# True while `Database.look` is running a function directly in the event loop.
 _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
 # While a write runs in a savepoint: the value of SQLite's `total_changes` at which it has become too large for one.
@@ -84,16 +85,16 @@ _SAVEPOINT_LIMIT: ContextVar[int | None] = ContextVar("savepoint_limit", default
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
 _CLOCK = Statement(f"SELECT {_CLOCK_US}")
 
-# A flipped bit in a text can cause this error of Python's sqlite3 module, which has no code.
+# An error that Python's sqlite3 module can raise after a bit flip in a text value. It has no error code.
 _NOT_UTF_8 = "Could not decode to UTF-8"
 _DISK_FULL = "database or disk is full"
 
 SQLITE_FILE = "metadata.sqlite3"
 
-# Migrations 0017 and 0020 use DROP COLUMN, which came with SQLite 3.35. Its first defects were mended in 3.35.5.
+# Migrations 0017 and 0020 use DROP COLUMN, which was added in SQLite 3.35. Its early bugs were fixed in 3.35.5.
 OLDEST_SQLITE = (3, 35, 5)
 
-# Without "fullfsync", macOS leaves commits in the drive's cache. SQLite uses fsync where a volume refuses it.
+# Without "fullfsync", macOS leaves commits in the disk's cache. SQLite falls back to fsync if a volume rejects it.
 DURABLE = {"synchronous": "full", "fullfsync": 1}
 
 # Every commit empties the page caches of all other connections, so only the writer gains much from a large one.
@@ -106,11 +107,11 @@ TEMP_STORE_MEMORY = 2
 
 
 class _TooManyRows(Exception):
-    """A function that runs in the event loop would block it for too long."""
+    """A function running in the event loop would block the loop for too long."""
 
 
 class _NeedsTempFiles(Exception):
-    """A write is too large for SQLite's temporary storage in memory."""
+    """A write is too large for SQLite's in-memory temporary storage."""
 
 
 class _TooLargeForSavepoint(Exception):
@@ -132,32 +133,32 @@ class Database:
     def __init__(self, engine: peewee.Database, writers: Lane, readers: Lane, notifier: EventNotifier) -> None:
         self.engine = engine
         self.notifier = notifier
-        # This counts the calls of `run` for which the database was unavailable.
+        # The number of `run` calls that failed because the database was unavailable.
         self.failed_writes = 0
-        # The reason of the first error that showed the database to be damaged, or "".
+        # The reason from the first error that indicated database corruption, or "".
         self.damage = ""
         self._writers = writers
         self._readers = readers
-        # Where both share the threads, reads leave some to writes.
+        # When reads and writes share the same threads, reserve some of the threads for writes.
         self.reads = Turns(readers.threads * 3 // 4 if readers is writers else SQLITE_READS, READS_OF_ONE)
 
     @property
     def lanes(self) -> dict[str, Lane]:
-        """Return the lanes by the kind of calls that they run."""
+        """Return the call queues, keyed by the kind of call they run."""
         if self._readers is self._writers:
             return {"read and write": self._writers}
         return {"write": self._writers, "read": self._readers}
 
     @property
     def queued(self) -> int:
-        """Return how many calls wait. All reads of one account count as one, because they delay only that account."""
+        """Return the number of waiting calls. An account's reads count as one, as they only delay that account."""
         return sum(lane.waiting for lane in self.lanes.values()) + self.reads.waiting_parties
 
     async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run `function` as one transaction and return its result.
+        """Run `function` as a single transaction and return its result.
 
-        If the caller is cancelled, the transaction still runs to its end, and CancelledError is raised afterwards. If
-        `function` raises an exception, the transaction is rolled back, and this method raises the same exception.
+        If the caller is cancelled, the transaction still runs to completion and CancelledError is raised afterwards. If
+        `function` raises an exception, the transaction is rolled back and the exception is re-raised.
 
         Raises: DatabaseUnavailable.
         """
@@ -175,20 +176,20 @@ class Database:
             raise
 
     async def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run `function`, which must only read, on one snapshot of the data. Raises the same errors as `run`.
+        """Run the read-only `function` on a consistent snapshot. Raises the same errors as `run`.
 
-        Accounts take turns at the readers.
+        Accounts take turns using the reader threads.
         """
         with await self.reads.take():
             work = functools.partial(function, *args, **kwargs)
             return await self._result_of(self._readers.submit(work, is_read=True))
 
     async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Do as `read`, for a function that finds a few rows by an index, or else calls `leave_loop_if`."""
+        """Run a small read like `read`. `function` must fetch only a few rows by index, or call `leave_loop_if`."""
         work = functools.partial(function, *args, **kwargs)
         engine = self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
-            # In the event loop, because the way to another thread and back costs more than a few rows.
+            # Run it in the event loop, because switching threads costs more than reading a few rows.
             token = _IS_IN_LOOP.set(True)
             try:
                 return _on_snapshot(engine, work)
@@ -212,14 +213,14 @@ class Database:
         self.damage = self.damage or str(error.reason)
 
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run `function` as `run` does, for callers without an event loop."""
+        """Run `function` like `run`, but synchronously, for callers without an event loop."""
         return self._writers.submit(functools.partial(function, *args, **kwargs)).result()
 
     def reopen_sqlite(self, path: Path, *, is_exclusive: bool) -> None:
-        """Connect to SQLite again, with or without shutting out other processes. Call it in the event loop's thread.
+        """Reconnect to SQLite, optionally locking out other processes. Call this from the event loop's thread.
 
-        Processes share the index of the write-ahead log in a file, which cannot be created on a full disk, so not even
-        a read would work. The VFS "unix-excl" keeps that index in memory. All connections must change together.
+        Processes share the write-ahead log's index through a file. That file can't be created on a full disk, so even
+        reads would fail. The "unix-excl" VFS keeps the index in memory instead. All connections must switch together.
         """
         name = f"{path.resolve().as_uri()}?vfs=unix-excl" if is_exclusive else str(path)
         with self._writers.disconnected(), self._readers.disconnected():
@@ -231,7 +232,7 @@ class Database:
         self._writers.close()
         if self._readers is not self._writers:
             self._readers.close()
-            # This closes the connection that `look` uses.
+            # Close the connection used by `look`.
             self.engine.close()
         self.notifier.close()
         if isinstance(self.engine, PostgresPool):
@@ -239,7 +240,7 @@ class Database:
 
 
 def open_database(settings: config.Database, folder: Path) -> Database:
-    """Open PostgreSQL if `settings` name a host, otherwise SQLite in `folder`. The schema is not migrated.
+    """Open PostgreSQL if `settings` has a host, or SQLite in `folder` otherwise. Migrations aren't run.
 
     Raises: SqliteTooOld.
     """
@@ -263,10 +264,11 @@ def describe(settings: config.Database, folder: Path) -> str:
 
 
 def now() -> int:
-    """Return the database's clock in microseconds since 1970. Call it inside a transaction.
+    """Return the database's current time in microseconds since 1970. Call this inside a transaction.
 
-    A read on PostgreSQL asks only once, so it gets the time of its snapshot only if it calls this before any query. A
-    write asks each time, because it may have waited for a lock.
+    On PostgreSQL, a read transaction queries the clock only once, so the result only matches its snapshot if this is
+    called before any other query. A write transaction queries the clock every time, because it may have waited for a
+    lock.
     """
     if not is_postgres():
         return clock.wall_us()
@@ -280,7 +282,7 @@ def now() -> int:
 
 
 def clock_column() -> Any:
-    """Return a column with the result of `now`, which saves a round trip. On SQLite it is NULL: call `now` then."""
+    """Return a column that selects `now`, saving a round trip. On SQLite it's NULL, so call `now` instead."""
     return peewee.SQL(_CLOCK_US if is_postgres() else "NULL")
 
 
@@ -294,9 +296,9 @@ def is_postgres() -> bool:
 
 
 def leave_loop_if(has_many_rows: Callable[[], bool]) -> None:
-    """Let `Database.look` run the current function again in a thread, if it is about to read many rows.
+    """Make `Database.look` rerun the current function in a thread if it's about to read many rows.
 
-    The condition is evaluated only in the event loop, so it costs a thread nothing.
+    The condition is only evaluated in the event loop, so it costs nothing in a worker thread.
     """
     if _IS_IN_LOOP.get() and has_many_rows():
         raise _TooManyRows
@@ -305,7 +307,7 @@ def leave_loop_if(has_many_rows: Callable[[], bool]) -> None:
 def require_temp_files() -> None:
     """Make SQLite's writer keep sorts, temporary tables and savepoint journals in files instead of memory.
 
-    That can only be chosen before a transaction begins, so the current call is rolled back and run again on its own.
+    This can only be set before a transaction begins, so the current call is rolled back and rerun on its own.
     """
     if not is_postgres() and DATABASE.execute_sql("PRAGMA temp_store").fetchone()[0] == TEMP_STORE_MEMORY:
         raise _NeedsTempFiles
@@ -321,26 +323,30 @@ def refresh_stamps() -> None:
 
 
 def lift_timeouts() -> None:
-    """Let the current transaction take any time, and scan. Keepalives still end it if this machine vanishes."""
+    """Let the current transaction run without timeouts and use table scans.
+
+    Keepalives still end the transaction if this machine becomes unreachable.
+    """
     if transaction := _postgres_transaction():
         transaction.timeouts = UNLIMITED
 
 
 def prefer_indexes(*, for_order: bool = False) -> None:
-    """Let the rest of the transaction look up rows one by one, as SQLite and prepared queries always do.
+    """Make the rest of the transaction look up rows one by one, as SQLite and prepared queries always do.
 
-    PostgreSQL expects a walk through folders to find thousands of rows, and would read whole tables to join them.
-    `for_order`: also join tables as they are written, and take the order from an index, so that a page stops early.
+    PostgreSQL expects a folder traversal to find thousands of rows, and would scan whole tables to join them. With
+    `for_order`, tables are also joined in the order written and the sort order comes from an index, so that a paginated
+    query can stop early.
     """
     if transaction := _postgres_transaction():
         transaction.planning = "in_order" if for_order else "by_index"
 
 
 def locked(query: peewee.ModelSelect[Any], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[Any]:
-    """Lock the query's rows until the transaction ends. SQLite needs no locks, because it has one writer at a time.
+    """Lock the query's rows until the transaction ends. SQLite has a single writer, so it needs no locks.
 
-    `FOR NO KEY UPDATE` still lets other transactions insert rows that refer to the locked ones. With a stronger lock, a
-    node's heartbeat and the uploads to this node would wait for each other. `only`: the one table of a join to lock.
+    `FOR NO KEY UPDATE` still lets other transactions insert rows that reference the locked ones. With a stronger lock,
+    a node's heartbeat and uploads to that node would block each other. In a join, pass `only` to lock just one table.
     """
     return query.for_update("FOR NO KEY UPDATE", only) if is_postgres() else query  # type: ignore[arg-type]
 
@@ -351,15 +357,15 @@ def rows(query: Any) -> list[Any]:
 
 
 async def _wait_until_done(future: Future[T]) -> T:
-    """Await the result of a database thread. If the task is cancelled, still wait until the call has ended.
+    """Await a database thread's result. Even if the task is cancelled, wait for the call to finish.
 
-    The transaction cannot be interrupted, so the caller's cleanup would otherwise run while it may still commit.
+    The transaction can't be interrupted, so the caller's cleanup would otherwise run while it could still commit.
     """
     loop = asyncio.get_running_loop()
     done = asyncio.Event()
 
     def wake(_: object) -> None:
-        # The event loop may have ended.
+        # The event loop may already be closed.
         with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(done.set)
 
@@ -373,7 +379,8 @@ async def _wait_until_done(future: Future[T]) -> T:
 
 
 def _open_sqlite(path: Path) -> Database:
-    # Without IMMEDIATE, a transaction that reads before it writes could fail at once with "database is locked".
+    # Without IMMEDIATE, a transaction that reads before it writes could fail with "database is locked" instead of
+    # waiting.
     engine = _SqliteEngine(
         str(path),
         pragmas=PRAGMAS,
@@ -400,7 +407,7 @@ def _commit_together(
     event_notifier.forget()
     try:
         if engine.connect(reuse_if_open=True):
-            # MEMORY by default, because otherwise each savepoint would write its pages to a file.
+            # The default is MEMORY, because otherwise each savepoint would write its pages to a file.
             DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
             DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
         with engine.atomic() as transaction:
@@ -475,7 +482,10 @@ def _run_in_savepoint(engine: peewee.SqliteDatabase, call: Call) -> object:
 
 
 def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
-    """SQLite doesn't say which disk is full, and an admin would only look at the one with the database."""
+    """Mention the temporary folder in a "disk is full" error.
+
+    SQLite doesn't say which disk is full, and an admin would only check the one with the database.
+    """
     if not isinstance(failure, DatabaseUnavailable) or str(failure.reason) != _DISK_FULL:
         return failure
     folder = os.environ.get("SQLITE_TMPDIR") or os.environ.get("TMPDIR") or "/var/tmp"  # noqa: S108 - SQLite's choice
@@ -488,7 +498,7 @@ def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
 
 
 def _deliver_answers(engine: peewee.SqliteDatabase, notifier: EventNotifier, answers: list[_Answer]) -> None:
-    """Give the callers their results, and then run each call that has asked for temporary files on its own."""
+    """Deliver the results to the callers, then separately rerun each call that asked for temporary files."""
     large_calls = []
     for call, result, failure in answers:
         if isinstance(failure, _NeedsTempFiles):
@@ -496,17 +506,17 @@ def _deliver_answers(engine: peewee.SqliteDatabase, notifier: EventNotifier, ans
         else:
             _set_result(call, result, failure)
     for call in large_calls:
-        # A new connection for this call, and another after it, so that no setting or temporary file remains.
+        # Reconnect before and after this call, so that no setting or temporary file is left behind.
         engine.close()
         _commit_together(engine, notifier, [call], temp_store="FILE")
         engine.close()
 
 
 def _apply_entry_changes(opened: sqlite3.Connection) -> None:
-    """Fire the trigger that updates stamps and sizes of folders. PostgreSQL does that itself at each commit."""
+    """Fire the trigger that updates folder change tokens and sizes. PostgreSQL does this itself on commit."""
     try:
         if opened.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
-            # Other triggers have queued the changes in this table. A row without an entry's ID applies them all.
+            # Other triggers have queued changes in this table. Inserting a row with an empty entry ID applies them all.
             opened.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
     except sqlite3.OperationalError as error:
         # The table is missing until its migration has run.
@@ -525,10 +535,10 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
 
 
 def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
-    """Run a function that only reads in a transaction of its own, so that all its queries see the same state."""
+    """Run a read-only function in its own transaction, so that all its queries see the same state."""
     try:
         opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
-        # The transaction is begun directly, because peewee's `atomic` would cost as much as a query.
+        # Begin the transaction directly, because peewee's `atomic` would cost as much as a query.
         opened.execute("BEGIN")
         try:
             return work()
@@ -539,7 +549,7 @@ def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
 
 
 def _open_postgres(settings: config.Database) -> Database:
-    """Open PostgreSQL with one lane for reads and writes, in which each call is a transaction of its own."""
+    """Open PostgreSQL with one queue for both reads and writes. Each call runs in its own transaction."""
     engine = PostgresPool(settings)
     DATABASE.initialize(engine)
     notifier = PostgresNotifier(engine.new_connection)
@@ -550,8 +560,8 @@ def _open_postgres(settings: config.Database) -> Database:
         try:
             result = transactions.read(call.work) if call.is_read else transactions.write(call.work, call.waited_s)
         except Postponed:
-            # The call met a lock and was rolled back. It is queued again, so that it holds no connection while it
-            # waits.
+            # The call was blocked by a lock and rolled back. Requeue it so that it doesn't hold a connection while
+            # waiting.
             lane.postpone(call)
         except Exception as error:  # noqa: BLE001 - the caller gets it
             _set_result(call, None, _translate_error(error))
@@ -564,12 +574,12 @@ def _open_postgres(settings: config.Database) -> Database:
 
 
 def _translate_error(error: Exception) -> Exception:
-    """Return DatabaseUnavailable if the error means that the database does not work, otherwise the error itself."""
+    """Convert an error that means the database isn't working to DatabaseUnavailable. Return others as is."""
     is_foreign = isinstance(
         error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
     )
     is_damage = _is_damage(error)
-    # The other subclasses of DatabaseError mean bugs of our own.
+    # The other DatabaseError subclasses indicate bugs in our own code.
     if is_foreign or is_damage or type(error) is peewee.DatabaseError:
         reason = _first_reason(error)
         log.warning("database: %s", reason)
@@ -580,23 +590,23 @@ def _translate_error(error: Exception) -> Exception:
 
 
 def _is_damage(error: BaseException) -> bool:
-    """Return whether this error of a driver or of peewee, or one that led to it, reports damaged data."""
+    """Return whether this driver or peewee error, or any error that led to it, reports data corruption."""
     if not isinstance(error, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         return False
     if getattr(error, "pgcode", None) in {errorcodes.DATA_CORRUPTED, errorcodes.INDEX_CORRUPTED}:
         return True
-    # Python raises this class itself, and no subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
+    # Python raises this exact class, rather than a subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
     if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
         return True
     return error.__context__ is not None and _is_damage(error.__context__)
 
 
 def _first_reason(error: BaseException) -> str:
-    """Return the text of the first error in a chain. Later ones, such as a failed rollback, do not show the cause."""
+    """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
     while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         error = error.__context__
     if str(error).startswith(_NOT_UTF_8):
-        # The rest quotes the value, which may be a file's name or a key.
+        # The rest of the message quotes the value, which could be a file name or a key.
         return str(error).partition(" with text ")[0]
     return next(iter(str(error).strip().splitlines()), "no reason given")
 

@@ -20,16 +20,16 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# One commit takes only this many large uploads, because all other calls wait for the end of a commit that has begun.
+# Large uploads have a lower limit, because once a batch has started, all other calls must wait for it to commit.
 LARGE_UPLOADS_PER_COMMIT = 8
 
-# A postponed call pauses for a time between these two.
+# The range of delays before a postponed call is retried.
 SHORTEST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
 
 
 class Call:
-    """A function in the queue for the database, and the future that gets its result."""
+    """A queued database function and the future that receives its result."""
 
     def __init__(self, work: Callable[[], Any], *, is_read: bool) -> None:
         self.work = work
@@ -40,7 +40,7 @@ class Call:
         self.future: Future[Any] = Future()
         # Marking the future as running means that a queued call runs even if its caller is cancelled.
         self.future.set_running_or_notify_cancel()
-        # The call was first postponed at this time of the monotonic clock.
+        # The monotonic time at which the call was first postponed.
         self.postponed_s = 0.0
         # Whether the call is too large or too slow to follow other calls in one commit.
         self.starts_transaction = False
@@ -68,7 +68,7 @@ class Lane:
         self._serve = serve
         self.is_closed = False
         self._closing = threading.Lock()
-        # These are the IDs of the threads that are running calls.
+        # The IDs of the threads that are currently running calls.
         self._busy: set[int] = set()
         self._thread_names = [f"{name}-{n}" for n in range(threads)]
         self._start_threads()
@@ -79,7 +79,7 @@ class Lane:
             thread.start()
 
     def _end_threads(self, due_s: float) -> None:
-        """End the threads, and so close their connections, after the calls that are due before `due_s`."""
+        """Stop the threads, closing their connections, once the calls due before `due_s` have run."""
         for _ in self._threads:
             self._calls.put((due_s, next(self._numbers), None))
         for thread in self._threads:
@@ -87,7 +87,7 @@ class Lane:
 
     @contextlib.contextmanager
     def disconnected(self) -> Iterator[None]:
-        """Wait for the running calls, and have no connection meanwhile. Queued calls run afterwards."""
+        """Wait for running calls, then stay disconnected during the block. Queued calls run afterwards."""
         self._end_threads(due_s=-math.inf)
         try:
             yield
@@ -95,19 +95,19 @@ class Lane:
             self._start_threads()
 
     def submit(self, work: Callable[[], T], *, is_read: bool = False) -> Future[T]:
-        """Queue a call and return the future of its result."""
+        """Queue a call and return a future for its result."""
         call = Call(work, is_read=is_read)
         self._put(call)
         return call.future
 
     def postpone(self, call: Call) -> None:
-        """Queue a call again after a pause, which grows with the time that it has waited."""
+        """Requeue a call after a delay that grows with how long it has already waited."""
         call.postponed_s = call.postponed_s or time.monotonic()
         threading.Timer(min(SHORTEST_PAUSE_S + call.waited_s / 2, LONGEST_PAUSE_S), self._put, [call]).start()
 
     def _put(self, call: Call) -> None:
         with self._closing:
-            # No thread would take the call from the queue, and its caller would wait forever.
+            # After closing, no thread would pick up the call, so its caller would wait forever.
             if self.is_closed:
                 call.future.set_exception(DatabaseUnavailable(reason="it has been closed"))
             else:
@@ -115,7 +115,7 @@ class Lane:
 
     @property
     def waiting(self) -> int:
-        """Return the number of calls that no thread has taken yet."""
+        """Return the number of calls that no thread has picked up yet."""
         return self._calls.qsize()
 
     @property
@@ -128,18 +128,18 @@ class Lane:
         return len(self._threads)
 
     def close(self) -> None:
-        """Run the queued calls, then end the threads and close their connections."""
+        """Run the queued calls, then stop the threads and close their connections."""
         with self._closing:
             self.is_closed = True
         self._end_threads(due_s=math.inf)
 
     def _loop(self) -> None:
-        """Serve batches of calls in this thread until the queue yields None, which ends the thread."""
+        """Process batches of calls in this thread until the queue yields None, the signal to stop."""
         is_open = True
         while is_open:
             calls = [self._calls.get()[-1]]
             while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
-                # All other calls wait for the end of a commit, so a large upload ends a batch early.
+                # All other calls have to wait for the commit, so a large upload cuts the batch short.
                 if calls[-1].patience is Patience.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
                     break
                 calls.append(self._calls.get()[-1])

@@ -1,14 +1,14 @@
-"""Define what all tables have in common. Each topic has its own in its `models`.
+"""Definitions shared by all tables. Each topic defines its own tables in its `models` module.
 
-A column `…_at` is a UTC time in microseconds since 1970, taken from the database's clock (db.now). A column `…_bytes`
-is a number of bytes. An ID is 32 random hexadecimal digits and is never reused. In the diagram, one row on the left of
-`─<` has many rows on the right.
+Columns ending in `_at` are UTC timestamps in microseconds since 1970, taken from the database clock (`db.now`). Columns
+ending in `_bytes` are byte counts. IDs are 32 random hexadecimal digits and are never reused. In the diagram, `─<` is a
+one-to-many relationship from left to right.
 
     account ─< session                (an entry is a folder or a file; each account has one tree of them)
     account ─< entry ─< version ─< extent >─ chunk ─< copy >─ node
-    account ─< upload ─< upload_chunk ─< receipt >─ node            (an upload before its commit)
+    account ─< upload ─< upload_chunk ─< receipt >─ node            (an upload that isn't committed yet)
     entry ─< share                                  (another person's permission for the entry and its contents)
-    node ─< stray                                   (a file on the node that is not recorded as a copy)
+    node ─< stray                                   (a file on the node that isn't recorded as a copy)
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from peewee import (
     Tuple,
 )
 
-# The metadata database of this process. `db.open_database` connects it.
+# This process's metadata database, initialised by `db.open_database`.
 DATABASE = DatabaseProxy()
 
-# New values by their columns, for an update that is put together in steps. mypy checks a key such as `Entry.name`.
+# New values keyed by column, for an update that's built up in steps. mypy can check keys such as `Entry.name`.
 Columns: TypeAlias = "dict[Field[Any], object]"
 
 # How many rows of a table one step of a large operation changes.
@@ -44,12 +44,12 @@ def new_id() -> str:
 class Table(Model):
     class Meta:
         database = DATABASE
-        # With this, the table of UploadChunk is named upload_chunk.
+        # Use snake_case table names, such as upload_chunk for UploadChunk.
         legacy_table_names = False
 
 
 def fields_of(table: type[Table]) -> list[Any]:
-    """Return the fields of a table in the order in which a query selects them."""
+    """Return a table's fields in the order that a query selects them."""
     return list(table._meta.sorted_fields)  # noqa: SLF001 - peewee has no public attribute for it
 
 
@@ -66,55 +66,56 @@ def first_rows(table: type[Table], condition: Any) -> Any:
 
 
 class Cluster(Table):
-    """The cluster to which this database belongs. There is one row. Nodes of other clusters are refused."""
+    """A single row describing the cluster this database belongs to. Nodes from other clusters are rejected."""
 
     cluster_id = TextField(primary_key=True)
     created_at = BigIntegerField()
-    # This is the highest `Event.number` that was assigned so far.
+    # The highest `Event.number` assigned so far.
     last_event_number = BigIntegerField(default=0)
     # Repair does not wait for nodes that went offline before this time.
     repair_asked_at = BigIntegerField(default=0)
-    # An upload with fewer copies leaves an AuditNote. The audit sets this; it is 0 in a small drive, which needs none.
+    # The number of copies below which an upload creates an AuditNote. Set by the audit. It's 0 in a small cluster,
+    # which doesn't need audit notes.
     copies_expected = IntegerField(default=0)
-    # The drive was restored, or found lost, at this time. The column is set only while the drive is read-only.
+    # When the cluster was restored or found to be lost. Only set while the cluster is read-only.
     restored_at = BigIntegerField(null=True)
-    # The restored backup was made at this time. It is null if there was no restore.
+    # When the restored backup was created, or null if there hasn't been a restore.
     backup_made_at = BigIntegerField(null=True)
-    # The generation grows whenever a restored drive is opened. The nodes keep a mark of it.
+    # A counter that increases whenever a restored cluster is reopened. The nodes also keep a record of it.
     generation = BigIntegerField(default=0)
-    # This is a later generation that was found on the nodes, or 0.
+    # A later generation found on the nodes, or 0.
     replaced_by = BigIntegerField(default=0)
-    # The drive is read-only, because it moves or was replaced.
+    # Whether the cluster is read-only because it's being moved or has been replaced.
     is_stopped = BooleanField(default=False)
-    # This names the backup that was made after the drive stopped.
+    # The name of the backup created after the cluster was stopped.
     last_backup = TextField(default="")
-    # Each restore changes the fingerprint, so that sync apps keep their newer files.
+    # A value that changes with every restore, so that sync apps keep their newer files.
     fingerprint = TextField(default=new_id)
-    # These are the latest results of `decoder.programs.fingerprint`, with spaces between them.
+    # The latest results of `decoder.programs.fingerprint`, separated by spaces.
     decoders = TextField(default="")
-    # This is the offset of the time zone in [web]. It dates the photos of accounts that have no time zone.
+    # The UTC offset of the time zone in [web]. Used to date photos in accounts that have no time zone.
     utc_offset_s = IntegerField(default=0)
-    # On PostgreSQL this is only a lower bound, because a sequence numbers the entries there.
+    # Only a lower bound on PostgreSQL, where entry numbers come from a sequence.
     last_entry_number = BigIntegerField(default=1)
-    # After a restore, new receipts count on from this number.
+    # The number from which receipt numbering continues after a restore.
     skipped_receipt_number = BigIntegerField(default=0)
-    # This is set while old unencrypted data is being encrypted.
+    # Set while old unencrypted data is being encrypted.
     sealing_since_at = BigIntegerField(null=True)
-    # Every gateway must have this master key. It is "" before the first use of a master key.
+    # The master key that every gateway must have, or "" if no master key has been used yet.
     master_key_id = TextField(default="")
-    # The gateway that started last digests codes and tokens with this key.
+    # The key that the most recently started gateway uses to hash codes and tokens.
     digest_key_id = TextField(default="")
-    # The smallest node had this capacity under release 0.5.0. See `shared_quotas.is_measured_quota`.
+    # The smallest node's capacity under release 0.5.0. See `shared_quotas.is_measured_quota`.
     smallest_node_bytes = BigIntegerField(default=0)
 
 
 class Lease(Table):
-    """The permission of a gateway to run a background job that only one gateway at a time should run.
+    """A gateway's permission to run a background job that should only run on one gateway at a time.
 
-    A lease is a hint, not a lock. The jobs must do no harm if two gateways run them at once.
+    A lease is a hint, not a lock, so the job must be safe for two gateways to run concurrently.
     """
 
-    # This is the name of the job.
+    # The job's name.
     name = TextField(primary_key=True)
     holder = TextField()
     # After this time, any gateway may take the lease.
@@ -122,6 +123,6 @@ class Lease(Table):
 
 
 class NamedLock(Table):
-    """A row that exists only to be locked, see `named_locks`."""
+    """A row that exists only to be locked. See `named_locks`."""
 
     name = TextField(primary_key=True)

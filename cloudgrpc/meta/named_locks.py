@@ -1,7 +1,7 @@
-"""Let only one transaction at a time, of all gateways, do a job that has no row of its own to lock.
+"""Serialise transactions across all gateways for work that has no row of its own to lock.
 
-Each lock is a row of a table, which the database unlocks when the transaction ends. This works on both engines, unlike
-PostgreSQL's advisory locks.
+Each lock is a table row, which the database unlocks when the transaction ends. Unlike PostgreSQL's advisory locks, this
+works on both engines.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from cloudgrpc.meta.models import NamedLock
 
 @prepared.change
 def lock(name: str) -> Any:
-    """Wait for the lock of this name, and hold it until the transaction ends.
+    """Acquire the named lock, waiting if necessary, and hold it until the transaction ends.
 
-    The first call creates the row. Later calls update it with its own value, which locks it. No row is ever deleted,
-    so the name must be a constant, without any ID or address in it.
+    The first call creates the row, and later calls lock it with a no-op update. Rows are never deleted, so the name
+    must be a constant that doesn't contain an ID or address.
     """
     return NamedLock.insert(name=name).on_conflict(
         conflict_target=[NamedLock.name], update={NamedLock.name: NamedLock.name}

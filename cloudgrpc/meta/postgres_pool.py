@@ -1,7 +1,7 @@
-"""Keep connections to PostgreSQL's primary, and lend them to peewee.
+"""A pool of connections to the PostgreSQL primary, for use by peewee.
 
-peewee's own pool connects, and checks idle connections, under one lock. After a server has vanished, all threads would
-wait for one network timeout after another.
+peewee's own pool holds a single lock while it connects and checks idle connections. If a server became unreachable, all
+threads would have to wait through one network timeout after another.
 """
 
 from __future__ import annotations
@@ -27,25 +27,26 @@ if TYPE_CHECKING:
     from cloudgrpc import config
     from cloudgrpc.meta.postgres_statements import Statement
 
-# The host's name is resolved again after this time. A connection ends only if the name leads elsewhere, because a new
-# one has to prepare all its statements again.
+# How often the hostname is resolved again. A connection is only closed if the hostname now points elsewhere, because a
+# new connection has to prepare all its statements again.
 RESOLVE_S = 300
 
-# This turns the errors of psycopg2 into those of peewee.
+# A context manager that converts psycopg2 errors to peewee errors.
 _PEEWEE_ERRORS = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
 _QUERY_LOG = logging.getLogger("peewee")
 
 
 class PostgresPool(peewee.PostgresqlDatabase):
-    """Lends a connection to each thread from `connect` to `close`. The number of threads limits the connections."""
+    """Lends each thread a connection from `connect` until `close`. The thread count limits the pool size."""
 
     def __init__(self, settings: config.Database) -> None:
         super().__init__(settings.name, **connection.parameters(settings, "gateway") | {"connection_factory": Session})
         self._settings = settings
         # The threads share only the queue, which has its own lock.
         self._lock = contextlib.nullcontext()
-        # The oldest idle connection is lent first. So a few do most of the work, and only they hold many plans.
+        # The oldest idle connection is used first, so a few connections do most of the work and only they cache many
+        # plans.
         self._idle = queue.PriorityQueue[tuple[int, Session]]()
         self._numbers = itertools.count()
         self._servers = settings.servers
@@ -86,20 +87,21 @@ class PostgresPool(peewee.PostgresqlDatabase):
             except psycopg2.Error as error:
                 errors.append(error)
             else:
-                # Ask this server first from now on. A vanished one before it would cost each connection a timeout.
+                # Try this server first from now on. An unreachable server ahead of it would cost every new connection a
+                # timeout.
                 self._servers = sorted(self._servers, key=server.__ne__)
                 return opened
-        # An error that shows a wrong password, name or certificate is preferred, because waiting does not mend it.
+        # Prefer an error about an incorrect password, name or certificate, because waiting won't fix it.
         raise max(errors, key=lambda error: connection.is_misconfigured(str(error), self._settings))
 
     def _connect_to(self, server: tuple[str, int]) -> Session:
-        """Connect to one server. If a writable one is wanted, raise psycopg2.OperationalError for a standby.
+        """Connect to one server. Raise psycopg2.OperationalError if it's a standby and we need to write.
 
-        The server is asked by SQL whether it writes, because libpq believes a pooler's greeting, which may predate a
+        We check whether the server is writable with SQL, because libpq trusts a pooler's greeting, which may predate a
         failover.
         """
         wanted = self.connect_params["target_session_attrs"]
-        # With the second attempt, libpq tries the other addresses of the name.
+        # The second attempt makes libpq try the hostname's other addresses.
         for attrs in ("any", wanted) if wanted else (None,):
             parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
             opened: Session = psycopg2.connect(dbname=self.database, **parameters)
@@ -115,12 +117,12 @@ class PostgresPool(peewee.PostgresqlDatabase):
 
     @property
     def lent(self) -> Session:
-        """The connection of this thread."""
+        """The current thread's connection."""
         lent: Session = self.connection()  # type: ignore[no-untyped-call]
         return lent
 
     def leave_server(self) -> None:
-        """Close this thread's connection and the idle ones, which lead to the same server, and ask that server last."""
+        """Close this thread's connection and the idle ones, which go to the same server, and try that server last."""
         if not self.is_closed():
             self._servers = sorted(self._servers, key=self.lent.server.__eq__)
             self.lent.close()
@@ -153,7 +155,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
 
 
 def _has_moved(session: Session) -> bool:
-    """Return whether the host's name no longer leads to the address of this connection."""
+    """Return whether the hostname no longer resolves to this connection's address."""
     host, port = session.server
     if host.startswith("/") or time.monotonic() < session.resolved_s + RESOLVE_S:
         return False
@@ -163,5 +165,5 @@ def _has_moved(session: Session) -> bool:
         with socket.socket(fileno=os.dup(session.fileno())) as line:
             return line.getpeername()[0] not in addresses
     except OSError:
-        # A working connection outlasts a failure of DNS. A broken one is replaced at its next statement.
+        # Keep a working connection through a DNS failure. A broken one is replaced on its next statement.
         return False

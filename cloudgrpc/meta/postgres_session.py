@@ -1,8 +1,9 @@
-"""Run a connection's statements with the settings that each needs, in as few statements and round trips as possible.
+"""Run each statement with the settings it needs, using as few extra statements and round trips as possible.
 
-A session gets the settings for a prepared read once. A transaction sends only those that differ, and sends them and
-its BEGIN together with its next query. A pooler may give each transaction another session, which other programs use
-too. There, each transaction first asks which session it has, and sends all settings for its own duration.
+A session is configured once with the settings for a prepared read. A transaction only sends the settings that differ,
+and sends them and its BEGIN together with its next query. A connection pooler may give each transaction a different
+session, which other programs also use. So behind a pooler, each transaction first checks which session it has, and
+sends all its settings as transaction-local.
 """
 
 from __future__ import annotations
@@ -28,18 +29,18 @@ Planning = Literal["free", "by_index", "in_order"]
 
 STANDBY = "the server is a read-only standby"
 
-# In such a transaction, all statements see the same state.
+# The transaction mode in which all statements see the same state.
 SNAPSHOT = "REPEATABLE READ READ ONLY"
 
-# Without a forced generic plan, PostgreSQL would still plan a third of the prepared statements at each run. Compiling a
-# query takes longer than any of ours runs.
+# Unless generic plans are forced, PostgreSQL would still replan a third of the prepared statements on every run. JIT
+# compilation takes longer than any of our queries takes to run.
 GENERAL_SETTINGS = {"plan_cache_mode": "force_generic_plan", "jit": "off"}
 
-# The default of 4 suits spinning disks. With it, PostgreSQL would read all entries of a small drive to find one.
+# The default of 4 suits spinning disks, and would make PostgreSQL scan all of a small cluster's entries to find one.
 SSD_COSTS = {"random_page_cost": "1.1"}
 
-# A plan that is kept must still be good when its tables have grown. So it looks up rows one by one, as SQLite does.
-# That also holds for the plans of triggers and foreign keys. Only a plan for one use may read whole tables.
+# A cached plan must still be good after its tables have grown, so it looks up rows one by one, as SQLite does. This
+# also applies to the plans for triggers and foreign keys. Only single-use plans may scan whole tables.
 _BULK_METHODS = ("enable_seqscan", "enable_bitmapscan", "enable_hashjoin", "enable_mergejoin", "enable_material")
 _ANY_ORDER = {"enable_sort": "on", "join_collapse_limit": "8"}
 PLANNER_SETTINGS: dict[Planning, Settings] = {
@@ -48,8 +49,9 @@ PLANNER_SETTINGS: dict[Planning, Settings] = {
     "in_order": dict.fromkeys(_BULK_METHODS, "off") | {"enable_sort": "off", "join_collapse_limit": "1"},
 }
 
-# A plan for an almost empty table may read a whole index, and PostgreSQL replaces it only when it analyses that table.
-# So a session plans anew whenever its prepared statements have taken this long. The worse a plan, the sooner it goes.
+# A plan made for an almost empty table may scan a whole index, and PostgreSQL only replaces it when it analyses that
+# table. So a session discards its plans each time its prepared statements have run for this long in total. The worse a
+# plan is, the sooner it's replaced.
 REPLAN_S = 15.0
 
 _SET = Statement("SELECT set_config(name, value, %s) FROM unnest(%s, %s) AS setting (name, value)", order=range(3))
@@ -57,7 +59,7 @@ _SET = Statement("SELECT set_config(name, value, %s) FROM unnest(%s, %s) AS sett
 
 @dataclass(frozen=True)
 class Timeouts:
-    """How long a transaction may wait for a lock, run one statement, and pause between two. 0 means no limit."""
+    """How long a transaction may wait for a lock, run a statement, and idle between statements (0: no limit)."""
 
     lock_s: float
     statement_s: float
@@ -74,25 +76,25 @@ UNLIMITED = Timeouts(0, 0, 0)
 
 @dataclass
 class Transaction:
-    """A transaction, of which the server learns only with its first query."""
+    """A transaction that only begins on the server when its first query is sent."""
 
     is_snapshot: bool
     timeouts: Timeouts
-    # This applies to all further statements. If it is None, the kind of each statement decides.
+    # The planning mode for all further statements. If None, it depends on the kind of statement.
     planning: Planning | None = None
-    # The server is known to have these settings now.
+    # The settings known to be in effect on the server.
     settings: Settings = field(default_factory=dict)
-    # A snapshot asks the server's clock only once, and keeps the answer here.
+    # The cached server time. A snapshot transaction only queries the clock once.
     clock_at: int | None = None
 
 
 class Session(connection.Connection):
-    """A connection that knows the settings and the prepared statements of its session on the server."""
+    """A connection that tracks the settings and prepared statements of its server session."""
 
     server: tuple[str, int]
-    # The pool numbers its connections in the order in which it opens them.
+    # A sequence number that the pool assigns when it opens the connection.
     number: int
-    # The host's name was last resolved at this time of the monotonic clock.
+    # The monotonic time at which the hostname was last resolved.
     resolved_s: float
     transaction: Transaction | None = None
 
@@ -104,18 +106,18 @@ class Session(connection.Connection):
         self._is_pooled = connection.is_pooled(self)
         self._general = GENERAL_SETTINGS | (SSD_COSTS if cost_source == "default" else {})
         self._prepared = set[str]()
-        # Prepared statements have taken this long since the plans were last discarded.
+        # The total time spent in prepared statements since the plans were last discarded.
         self._spent_s = 0.0
-        # These settings outlast a transaction.
+        # The session-level settings, which persist across transactions.
         self._lasting: Settings = {}
-        # A primary becomes a standby only by a restart, which ends its sessions.
+        # A primary can only become a standby by restarting, which closes its sessions, so one check is enough.
         self._is_known_primary = False
         if not self._is_pooled:
             self._lasting = self._general | usual_timeouts.settings | PLANNER_SETTINGS["by_index"]
             asking.execute(_SET.sql, (False, list(self._lasting), list(self._lasting.values())))
 
     def begin(self, timeouts: Timeouts, *, is_snapshot: bool) -> None:
-        """Begin a transaction. Refuse a standby, which may still show what has been revoked."""
+        """Begin a transaction. Reject a standby, because it may not reflect recent revocations."""
         self.transaction = Transaction(is_snapshot, timeouts, settings=self._lasting)
         if self._is_known_primary:
             return
@@ -130,7 +132,7 @@ class Session(connection.Connection):
             self._is_known_primary = True
 
     def end(self, *, commits: bool) -> None:
-        """Commit or roll back the transaction, unless the server has never learned of it."""
+        """Commit or roll back the transaction, unless it was never started on the server."""
         try:
             if self.is_idle:
                 return
@@ -141,24 +143,25 @@ class Session(connection.Connection):
             self.transaction = None
 
     def run_text(self, sql: str, parameters: Sequence[object]) -> cursor:
-        """Run a statement that the server plans for this one use."""
+        """Run an unprepared statement, which the server plans for a single use."""
         transaction = self.transaction
         running = self.cursor()
         if transaction is None:
             running.execute(sql, parameters)
         elif sql.startswith("ROLLBACK TO"):
-            # This also undoes the settings that were made since the savepoint.
+            # Rolling back also undoes any settings changed since the savepoint.
             transaction.settings = {}
             running.execute(sql)
         else:
-            # Other statements may fire triggers, whose plans are kept. Migrations and restores need scans all the same.
+            # Statements other than queries may fire triggers, whose plans are cached. Migrations and restores need
+            # scans regardless.
             may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
             planning = transaction.planning or ("free" if may_scan else "by_index")
             running.execute(self._preamble(planning) + sql, parameters)
         return running
 
     def run_prepared(self, statement: Statement, arguments: Sequence[object]) -> cursor:
-        """Run a statement whose plan the server keeps."""
+        """Run a prepared statement, whose plan the server caches."""
         if self.transaction is None:
             return self.run_text(statement.sql, statement.parameters(arguments))
         planning = self.transaction.planning or "by_index"
@@ -175,14 +178,14 @@ class Session(connection.Connection):
         return running
 
     def plain_cursor(self) -> cursor:
-        """Return the driver's own cursor, as COPY needs it, after the server has learned of the transaction."""
+        """Start the transaction on the server if necessary, and return a raw driver cursor, which COPY needs."""
         plain = self.cursor()
         if preamble := self._preamble("by_index"):
             plain.execute(preamble)
         return plain
 
     def forget_statements(self) -> None:
-        """Begin anew after the server has refused a prepared statement. Call it between two transactions."""
+        """Reset all prepared statements after the server rejects one. Call this between transactions."""
         self._prepared.clear()
         _prepared_in.cache_clear()
         self.cursor().execute("DEALLOCATE ALL")
@@ -211,7 +214,7 @@ class Session(connection.Connection):
         return f"BEGIN ISOLATION LEVEL {SNAPSHOT}; " if transaction.is_snapshot else "BEGIN; "
 
     def _execute_sql(self, statement: Statement, arguments: Sequence[object], planning: Planning) -> str:
-        """Return the SQL that executes a statement, and first prepare it if the session lacks it."""
+        """Return the SQL that executes a statement, preparing it first if the session doesn't have it yet."""
         asking = self.cursor()
         variant = statement.for_server(arguments, asking, planning)
         if variant.name not in self._prepared and self._is_pooled:
@@ -219,7 +222,7 @@ class Session(connection.Connection):
             asking.execute("SELECT name FROM pg_prepared_statements")
             self._prepared.update(name for (name,) in asking)
         if variant.name not in self._prepared:
-            # PREPARE waits for the locks of a migration, so it needs the timeouts. No rollback undoes it.
+            # PREPARE can block on a migration's locks, so it needs the timeouts. A rollback doesn't undo it.
             preamble = "" if statement is _SET else self._preamble(planning)
             asking.execute(preamble + variant.prepare_sql)
             self._prepared.add(variant.name)
@@ -228,5 +231,8 @@ class Session(connection.Connection):
 
 @functools.lru_cache(maxsize=256)
 def _prepared_in(_server: tuple[str, int], _backend_pid: int) -> set[str]:
-    """Return the names that a pooler's session is believed to have. A later session may get the same process ID."""
+    """Return the statement names believed to be prepared in a pooler's session.
+
+    The set may be wrong, because a later session can get the same process ID.
+    """
     return set()

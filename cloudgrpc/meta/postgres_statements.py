@@ -1,4 +1,6 @@
-"""Write a compiled query as PostgreSQL's PREPARE and EXECUTE, because psycopg2 has no prepared statements."""
+"""Generate PostgreSQL PREPARE and EXECUTE statements for compiled queries, since psycopg2 doesn't support prepared
+statements.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ if TYPE_CHECKING:
 
     from psycopg2.extensions import cursor
 
-# A bool is an int too, so it comes first. A Decimal is what SUM returns. All other arguments are text.
+# bool comes first because it's a subclass of int. Decimal is what SUM returns. All other arguments are text.
 SQL_TYPES = {
     bool: "boolean",
     int: "bigint",
@@ -27,7 +29,7 @@ SQL_TYPES = {
 
 
 class ServerStatement(NamedTuple):
-    """A statement's name, the SQL that prepares it, and the SQL that executes it, which has placeholders."""
+    """A prepared statement's name, its PREPARE SQL, and its EXECUTE SQL (which has placeholders)."""
 
     name: str
     prepare_sql: str
@@ -36,7 +38,7 @@ class ServerStatement(NamedTuple):
 
 @dataclass
 class Statement:
-    """A compiled query. `order` gives each placeholder's position among the arguments followed by the constants."""
+    """A compiled query. `order` maps each placeholder to an index into the arguments followed by the constants."""
 
     sql: str
     order: Sequence[int] = ()
@@ -49,19 +51,20 @@ class Statement:
         return [values[at] for at in self.order]
 
     def for_server(self, arguments: Sequence[object], quoting: cursor, planning: str) -> ServerStatement:
-        """Return the variant for the types of these arguments. Each kind of `planning` gets a plan of its own."""
+        """Return the variant for these argument types. Each `planning` mode gets a separate plan."""
         key = (planning, *map(type, arguments))
         if key not in self._variants:
             self._variants[key] = self._variant(arguments, quoting, planning)
         return self._variants[key]
 
     def _variant(self, arguments: Sequence[object], quoting: cursor, planning: str) -> ServerStatement:
-        # Constants become part of the SQL, so that a generic plan can use partial indexes. So does None, which has no
+        # Constants are inlined so that a generic plan can use partial indexes. None is also inlined, because it has no
         # type.
         numbered = [None if value is None else AsIs(f"${number}") for number, value in enumerate(arguments, start=1)]
         body = quoting.mogrify(self.sql, self.parameters(numbered)).decode()
         definition = f"{_in_parentheses([_sql_type(value) for value in arguments])} AS {body}"
-        # Behind a pooler, gateways of different versions share sessions. So a name must always mean the same SQL.
+        # Behind a pooler, gateways running different versions share sessions, so a name must always refer to the same
+        # SQL.
         digest = hashlib.sha256(f"{planning} {definition}".encode()).hexdigest()
         name = f"cloudgrpc_{digest[:24]}"
         placeholders = _in_parentheses(["%s"] * len(arguments))

@@ -1,4 +1,4 @@
-"""Run transactions on PostgreSQL: repeat those that may be repeated, and limit how many wait for locks."""
+"""Run PostgreSQL transactions, retrying them when it's safe and limiting how many can wait for locks."""
 
 from __future__ import annotations
 
@@ -22,16 +22,17 @@ if TYPE_CHECKING:
 
 TRIES = 4
 
-# How many transactions may wait for locks on a connection. Those that were postponed before have more places, so that
-# new ones cannot starve them.
+# The maximum number of transactions that can hold a connection while waiting for a lock. Previously postponed
+# transactions have a higher limit, so that new ones can't starve them.
 WAITERS = 10
 WAITERS_WITH_POSTPONED = 14
 
-# All other transactions wait only this long for a lock.
+# The lock timeout for all other transactions.
 BRIEF_WAIT_S = 0.02
 
-# No transaction stays longer in the server's queue for a lock; its gateway runs it again. Otherwise each waiting one of
-# a vanished gateway would get the lock in turn, and keep it for `idle_timeout_s`. A row's lock can take two such waits.
+# The longest a transaction stays in the server's lock queue before its gateway retries it. Without this limit, each
+# waiting transaction from an unreachable gateway would get the lock in turn and hold it for `idle_timeout_s`. Acquiring
+# a row lock can involve two such waits.
 LONGEST_WAIT_S = 1.5
 
 # A deadlock, or a row that another transaction inserted or deleted after this one had looked for it.
@@ -42,7 +43,7 @@ LOST_RACE = (
     psycopg2.errors.ForeignKeyViolation,
 )
 
-# A pooler's session lacks a prepared statement, or a migration has changed the type of a column that one returns.
+# A pooler's session is missing a prepared statement, or a migration changed the type of a statement's result column.
 STALE_STATEMENT = (psycopg2.errors.InvalidSqlStatementName, psycopg2.errors.FeatureNotSupported)
 
 TIMED_OUT = (psycopg2.errors.LockNotAvailable, psycopg2.errors.QueryCanceled)
@@ -50,7 +51,7 @@ BROKEN = (peewee.OperationalError, psycopg2.OperationalError, psycopg2.Interface
 
 
 class Postponed(Exception):
-    """The transaction met a lock and was rolled back, to free its connection. Run it again later."""
+    """The transaction was blocked by a lock and rolled back to free its connection. Retry it later."""
 
 
 class Transactions:
@@ -66,10 +67,12 @@ class Transactions:
         return self._with_retries(work, SNAPSHOT, self._pool.read_timeouts)
 
     def write(self, work: Callable[[], object], waited_s: float) -> object:
-        """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0.
+        """Run a transaction that may lock rows. `waited_s` is the time since it was first postponed, or 0.
 
-        Only a limited number of transactions may wait for a lock, so that they cannot occupy all connections. The
-        others wait only briefly. A wait that runs out is postponed, until the configured lock timeout is used up.
+        Only a limited number of transactions may wait for a lock, so that they can't use up all the connections. The
+        rest only wait briefly. If the wait times out, the transaction is postponed, until the configured lock timeout
+        has been used up.
+
         Raises: Postponed.
         """
         left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
@@ -79,7 +82,7 @@ class Transactions:
             try:
                 return self._with_retries(work, None, replace(self._writing, lock_s=lock_s))
             except BROKEN as error:
-                # PostgreSQL may report a lock timeout as a cancellation if the lock comes at the same moment.
+                # PostgreSQL may report a lock timeout as a cancellation if the lock is granted at the same moment.
                 is_early = time.monotonic() - began_s < self._writing.statement_s
                 is_lock = isinstance(_original(error), TIMED_OUT if is_early else psycopg2.errors.LockNotAvailable)
                 if lock_s < left_s and is_lock:
@@ -88,9 +91,9 @@ class Transactions:
 
     @contextlib.contextmanager
     def _place_among(self, limit: int) -> Iterator[bool]:
-        """Count the block among those that may wait for locks, if fewer than `limit` do.
+        """Try to take one of `limit` lock waiter slots for the duration of the block.
 
-        Yield whether it got a place. This never waits for one.
+        Yield whether a slot was available. This never waits for a slot.
         """
         with self._lock:
             has_place = self._waiters < limit
@@ -104,12 +107,12 @@ class Transactions:
                     self._waiters -= 1
 
     def _with_retries(self, work: Callable[[], object], isolation: str | None, timeouts: Timeouts) -> object:
-        """Run a transaction. Repeat it after a conflict with another one, a broken connection or a failover.
+        """Run a transaction, retrying after a conflict, a broken connection or a failover.
 
-        If the connection broke during the commit, it is not repeated, because it may have been committed.
+        If the connection broke during the commit, the transaction isn't retried, because it may have been committed.
         """
         for tries_left in reversed(range(TRIES)):
-            # An event of an attempt that was rolled back must not notify the listeners.
+            # Listeners must not be notified of events from an attempt that was rolled back.
             event_notifier.forget()
             self._pool.connect(reuse_if_open=True)
             is_committing = False
@@ -132,14 +135,15 @@ class Transactions:
             finally:
                 self._pool.close()
             if time.monotonic() - began_s > timeouts.idle_s:
-                # This gateway lives, so the server may have ended a large change that only computed for too long.
+                # This gateway is still alive, so the server's idle timeout may have ended a large change that just
+                # spent too long computing.
                 timeouts = replace(timeouts, idle_s=min(4 * timeouts.idle_s, timeouts.statement_s))
             time.sleep(0.02)
         raise AssertionError("the last attempt always returns or raises")
 
     def _is_server_lost(self, error: Exception, *, is_read: bool) -> bool:
         if isinstance(error, psycopg2.errors.ReadOnlySqlTransaction):
-            # A write within a read-only snapshot is a bug of our own, and says nothing about the server.
+            # A write in a read-only snapshot is a bug in our code, and says nothing about the server.
             return not is_read
         is_broken = isinstance(error, BROKEN) or bool(self._pool.lent.closed)
         return is_broken and not isinstance(error, LOST_RACE + TIMED_OUT)

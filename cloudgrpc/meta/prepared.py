@@ -1,21 +1,21 @@
 """Compile typed queries once and run them many times.
 
-peewee needs at least 0.3 ms to compile a query. That is ten times as long as running the compiled query. Queries that
-run for every file, chunk, sign-in or round of upkeep are therefore prepared:
+peewee takes at least 0.3 ms to compile a query, which is ten times as long as running it. Queries that run for every
+file, chunk, sign-in or maintenance run are therefore prepared:
 
     @prepared.rows(tuple[str, int])
     def _sizes(entry_id: str) -> Any:
         return Version.select(Version.version_id, Version.size_bytes).where(Version.entry == entry_id)
 
-The body runs once for each database engine, with placeholders as arguments. So it must not read the clock or the
-database. Arguments reach the database unconverted. A `Sequence[str]` takes any number of IDs for `column.in_(…)`, and
-the query runs once for every `SOME` of them.
+The function body runs once per database engine, with placeholders as its arguments, so it must not read the clock or
+the database. Arguments are passed to the database without conversion. A `Sequence[str]` parameter accepts any number of
+IDs for `column.in_(...)`, and the query runs once for each batch of `SOME` IDs.
 
-PostgreSQL plans such a query once for each connection, without knowing the arguments. So a condition that selects a
+PostgreSQL plans a prepared query once per connection, without knowing the arguments, so a condition that selects a
 partial index must be a constant.
 
-A row is a tuple, a single column's value, or a class whose fields are filled by the columns' names or aliases. A test
-compares it with the selected columns.
+The row type can be a tuple, a single column's value, or a class whose fields match the column names or aliases. A test
+checks the row type against the selected columns.
 """
 
 from __future__ import annotations
@@ -49,15 +49,15 @@ Result = TypeVar("Result")
 # SUM returns an integer on SQLite, a decimal on PostgreSQL, and None for no rows.
 Sum = int | Decimal | None
 
-# One statement takes up to this many IDs, or rows to insert.
+# The maximum number of IDs, or rows to insert, in one statement.
 SOME = 128
 
 _WORD = re.compile(r"[a-z]*")
 
-# On SQLite, this mark stands for a list of placeholders until the length of the list is known.
+# On SQLite, a stand-in for a list of placeholders until the length of the list is known.
 _MARK = "\0"
 
-# An INSERT of more rows than this is not prepared, because each number of rows needs a statement of its own.
+# Larger INSERTs aren't prepared, because each row count needs a separate statement.
 FEW_ROWS = 4
 
 _INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
@@ -83,7 +83,7 @@ def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], Query[P, Row | None
 
 
 def number(build: Callable[P, Any]) -> Query[P, int]:
-    """Prepare a query that always has one row with one number. NULL, the sum of no rows, counts as 0."""
+    """Prepare a query that always returns a single number. NULL (the sum of no rows) becomes 0."""
     return Query(build, lambda cursor: int(cursor.fetchone()[0] or 0), int, int)
 
 
@@ -103,18 +103,18 @@ def insert_row(table: type[peewee.Model], **values: object) -> None:
 
 
 def update_row(key: peewee.Field[Any], which: str, /, **values: object) -> None:
-    """Change the row whose `key` is `which`."""
+    """Update the row whose `key` column equals the given ID."""
     _updating(key.model, key.name, *values)(which, *values.values())
 
 
 def records(kind: Callable[..., Row], query: Any) -> list[Row]:
-    """Run a query that is not prepared, and fill the fields of `kind` by the names of the columns."""
+    """Run an unprepared query and return its rows as `kind` instances, matching fields to column names."""
     cursor = DATABASE.execute(query)
     return _by_name(kind)(cursor, cursor.fetchall())
 
 
 def execute(statement: Statement, arguments: Sequence[object]) -> Any:
-    """Run a compiled query, and return its cursor. SQLite's driver keeps the plans itself."""
+    """Run a compiled query and return its cursor. SQLite's driver caches the plans itself."""
     database = DATABASE.obj
     if isinstance(database, PostgresPool):
         return database.execute_prepared(statement, arguments)
@@ -123,9 +123,9 @@ def execute(statement: Statement, arguments: Sequence[object]) -> Any:
 
 @contextmanager
 def inserted_together(*inserts: Query[..., int]) -> Iterator[None]:
-    """Hold back the rows that the block gives to these plain INSERTs, and insert many at a time, in this order.
+    """Buffer the rows passed to these plain INSERTs within the block, and insert them in batches.
 
-    Queries inside the block may not see these rows.
+    The INSERTs run in the order given. Queries inside the block may not see the buffered rows.
     """
     _held.rows = {insert: [] for insert in inserts}
     try:
@@ -136,9 +136,10 @@ def inserted_together(*inserts: Query[..., int]) -> Iterator[None]:
 
 
 class Query(Generic[P, Result]):
-    """A query that is compiled at its first call.
+    """A query that's compiled the first time it's called.
 
-    `read` gets the result from the cursor. `nothing` returns the result for no IDs, to which those of batches add up.
+    `read` extracts the result from the cursor. `nothing` returns the result for an empty ID list, and the result of
+    each batch is added to it.
     """
 
     def __init__(
@@ -155,14 +156,14 @@ class Query(Generic[P, Result]):
         self._names = tuple(inspect.signature(build).parameters)
         types = [build.__annotations__.get(name) for name in self._names]
         self._ids_at = types.index("Sequence[str]") if "Sequence[str]" in types else None
-        # The keys are the engine's placeholder and the number of arguments.
+        # Keyed by the engine's placeholder and the number of arguments.
         self._compiled: dict[tuple[str, int], Statement] = {}
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Result:
-        """Run the query with these arguments, and compile it first if this is its first call.
+        """Run the query with these arguments, compiling it on the first call.
 
-        Inside `inserted_together`, the row of an INSERT is only held back. A list of IDs is split into batches, whose
-        results are added up.
+        Inside `inserted_together`, an INSERT only buffers its row. A list of IDs is split into batches, and their
+        results are combined.
         """
         values: Any = args
         for name in self._names[len(args) :] if kwargs else ():
@@ -184,7 +185,7 @@ class Query(Generic[P, Result]):
         return result  # type: ignore[no-any-return]
 
     def built(self, count: int) -> Any:
-        """Return peewee's query, with placeholders for `count` arguments."""
+        """Build the peewee query with placeholders for `count` arguments."""
         blanks = [_Placeholder(_Slot(at), converter=False) for at in range(count)]
         given = [[one] if at == self._ids_at else one for at, one in enumerate(blanks)]
         named = count - self._build.__code__.co_kwonlyargcount
@@ -201,15 +202,15 @@ class Query(Generic[P, Result]):
             DATABASE.execute_sql(statement.sql, given)
 
     def statement(self, count: int) -> Statement:
-        """Return the query as it is compiled for the current engine and `count` arguments."""
+        """Return the compiled statement for the current engine and `count` arguments."""
         key = DATABASE.obj.param, count
         return self._compiled.get(key) or self._compile(*key)
 
     def _compile(self, placeholder: str, count: int) -> Statement:
         """Compile the query for one engine.
 
-        Fixed words such as 'doomed' become part of the SQL. If a parameter may select a partial index, SQLite plans the
-        query again each time it runs.
+        Constant words such as 'doomed' are inlined in the SQL, because SQLite replans a query on every run if a
+        parameter could select a partial index.
         """
         compiled, parameters = self.built(count).sql()
         (sql, *parts) = compiled.split(placeholder)
@@ -231,7 +232,7 @@ class Query(Generic[P, Result]):
 
 
 class _Slot:
-    """A parameter of the SQL that takes the argument at this position."""
+    """An SQL parameter that's bound to the argument at a given position."""
 
     def __init__(self, at: int) -> None:
         self.at = at
@@ -279,7 +280,7 @@ def _converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]] | None:
 
 
 def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
-    """Return a function that turns a cursor's rows into instances of `kind`, by the names of the columns."""
+    """Return a function that converts a cursor's rows to `kind` instances, matching fields to column names."""
     flags = [field.name for field in fields(kind) if field.type == "bool"] if is_dataclass(kind) else []
     is_dict = is_typeddict(kind)
 
@@ -299,7 +300,7 @@ def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
 
 
 def _execute_with_ids(statement: Statement, arguments: Sequence[Any], ids_at: int) -> Any:
-    """Run a query whose argument at `ids_at` is a list. PostgreSQL takes an array, and SQLite a parameter each."""
+    """Run a query with an ID list at `ids_at`. PostgreSQL takes an array; SQLite needs a parameter per ID."""
     if _MARK not in statement.sql:
         return execute(statement, arguments)
     ids = _padded(arguments[ids_at])
@@ -311,13 +312,13 @@ def _execute_with_ids(statement: Statement, arguments: Sequence[Any], ids_at: in
 
 @functools.lru_cache(maxsize=256)
 def _with_rows(insert_sql: str, count: int, values_of_a_row: int) -> Statement:
-    """Return a plain INSERT for this many rows."""
+    """Expand a plain single-row INSERT to `count` rows."""
     if (parts := _INSERT.fullmatch(insert_sql)) is None:
         raise AssertionError(f"not a plain INSERT: {insert_sql}")
     return Statement(parts[1] + ", ".join([parts[2]] * count), order=range(count * values_of_a_row))
 
 
 def _padded(ids: Sequence[str]) -> list[str]:
-    """Fill a list up with "", which is never an ID, so that SQLite has to keep statements for only a few lengths."""
+    """Pad a list with "" (never a valid ID), so that SQLite only caches statements for a few list lengths."""
     length = next(length for length in (8, 64, SOME) if length >= len(ids))
     return [*ids, *[""] * (length - len(ids))]

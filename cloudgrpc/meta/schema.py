@@ -1,4 +1,4 @@
-"""Create and update the database schema by numbered migrations."""
+"""Create and update the database schema using numbered migrations."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
     import peewee
 
-# This is the arbitrary number of a PostgreSQL advisory lock. It is the same in all gateways.
+# An arbitrary PostgreSQL advisory lock ID, shared by all gateways.
 LOCK = 0x636C6F7564
 
-# While a database is being copied from SQLite to PostgreSQL, the new one has this table, see meta.database.copy_target.
+# A table that exists in the target database during a copy from SQLite to PostgreSQL. See meta.database.copy_target.
 COPYING = "database_copy"
 
-# The triggers of `meta.database.change_triggers` have names that begin with this. No migration creates them.
+# The name prefix of the triggers in `meta.database.change_triggers`. They aren't created by migrations.
 MARKING_PREFIX = "change_log_"
 
 SQLITE_TRIGGERS = "SELECT name, tbl_name FROM sqlite_master WHERE type = 'trigger'"
@@ -36,24 +36,24 @@ POSTGRES_TRIGGERS = """SELECT tgname, relname FROM pg_trigger JOIN pg_class ON p
 
 
 def migrate(last: str | None = None) -> list[str]:
-    """Apply the missing migrations in order, all of them or up to `last`, and return their names.
+    """Apply pending migrations in order, up to `last` if given, and return their names.
 
     Gateways that start at the same time wait for each other.
 
-    Raises: SchemaNewer if the database has migrations that this version does not know. CopyUnfinished if the copy from
-    SQLite to this database is not complete. In both cases the database is not changed.
+    Raises: SchemaNewer if the database has migrations that this version doesn't know about. CopyUnfinished if the copy
+    from SQLite to this database is incomplete. In both cases, the database is left unchanged.
     """
-    # The first check comes before the wait for the lock, because a running copy holds the lock until its end.
+    # Check before waiting for the lock, because a running copy holds the lock until it finishes.
     _check_copy_finished()
     _lock_schema()
-    # The second check is needed, because a copy may have begun and failed during the wait.
+    # Check again, because a copy may have started and failed while we were waiting.
     _check_copy_finished()
     runner = Runner(DATABASE.obj, directory=str(schema_steps.FOLDER), table_name="schema_step")
     unknown = sorted(step.name for step in runner.status() if step.path is None)
     if unknown:
         raise SchemaNewer(steps=", ".join(unknown))
     if any(not step.applied for step in runner.status()):
-        # They name columns, which a migration may drop. The gateway creates them again.
+        # The triggers refer to columns that a migration may drop. The gateway recreates them afterwards.
         drop_marking_triggers()
     applied: list[str] = runner.up(last)
     if applied and applied[-1] == schema_steps.known()[-1]:
@@ -62,7 +62,7 @@ def migrate(last: str | None = None) -> list[str]:
 
 
 def marking_triggers() -> dict[str, str]:
-    """Return the table of each trigger that marks changes for the change log, by the trigger's name."""
+    """Return the triggers that record changes for the change log, as a map from trigger name to table name."""
     found = DATABASE.execute_sql(POSTGRES_TRIGGERS if is_postgres() else SQLITE_TRIGGERS).fetchall()
     return {name: table for name, table in found if name.startswith(MARKING_PREFIX)}
 
@@ -73,9 +73,10 @@ def drop_marking_triggers() -> None:
 
 
 def fill_derived() -> None:
-    """Compute the columns that an older database or backup lacks and that follow from other rows.
+    """Backfill the derived columns that are missing from an older database or backup.
 
-    This uses today's code, which needs today's schema. So it runs after the last migration, and never inside one.
+    This uses the current code, which needs the current schema, so it runs after the last migration and never inside
+    one.
     """
     invalid_names.replace_controls()
     names.add_sort_keys()
@@ -91,7 +92,7 @@ def fill_derived() -> None:
 
 
 def fill_restored(steps_of_backup: Collection[str]) -> None:
-    """Call `fill` of the migrations that a restored backup lacks, where the defaults of new columns are not enough."""
+    """Call `fill` in each migration that a restored backup lacks, for when column defaults aren't enough."""
     for name in sorted(set(steps()) - set(steps_of_backup)):
         spec = importlib.util.spec_from_file_location(name, schema_steps.FOLDER / f"{name}.py")
         if spec and spec.loader:
@@ -118,7 +119,7 @@ def is_new() -> bool:
 
 
 def cluster_id() -> str:
-    """Return the ID of the cluster to which this database belongs. In a new database, create the cluster.
+    """Return the ID of the cluster this database belongs to, creating the cluster if the database is new.
 
     Gateways that open a new database at the same time get the same ID.
     """

@@ -1,4 +1,4 @@
-"""List the migrations of this version. `cloudgrpc version` needs their names, and none of the code that runs them."""
+"""List this version's migrations. `cloudgrpc version` needs their names, but not the code that runs them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""List all tables in an order in which each table comes after those to which its foreign keys refer."""
+"""List all tables in dependency order, so that each comes after the tables its foreign keys refer to."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ TOPICS = (
 
 
 def _tables_of(topic: str) -> list[type[Table]]:
-    """Return the tables of a topic's `models`, without the classes that only lend their columns."""
+    """Return the tables in a topic's `models` module, excluding base classes that only provide columns."""
     module = import_module(f"cloudgrpc.meta.{topic}.models")
     own = [one for one in vars(module).values() if isinstance(one, type) and one.__module__ == module.__name__]
     return [one for one in own if issubclass(one, Table) and not one.__subclasses__()]

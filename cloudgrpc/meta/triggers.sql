@@ -1,9 +1,9 @@
--- Today's triggers, for reading. Migrations create them, and tests/database/test_schema.py compares both.
--- Those of the change log are not here, because database/change_triggers.py generates them from the models.
--- They are written for SQLite. PostgreSQL has the same bodies, unless a comment says how it differs.
--- A trigger `note_…_update` or `count_rename` fires only if a value has really changed.
+-- The current triggers, for reference only. Migrations create them, and tests/database/test_schema.py checks that this
+-- file matches. The change log triggers aren't listed, because database/change_triggers.py generates them from the
+-- models. The syntax is SQLite's. The trigger bodies are the same on PostgreSQL, unless a comment describes a
+-- difference. The `note_*_update` and `count_rename` triggers only fire if a value has actually changed.
 
--- Stamps and sizes, see files/stamps.py. Each change is noted with the bytes that it adds to a folder.
+-- Change tokens and sizes; see files/stamps.py. Each change is queued with the number of bytes it adds to a folder.
 
 CREATE TRIGGER note_entry_insert AFTER INSERT ON entry BEGIN
     INSERT INTO entry_change (entry_id, added_bytes) VALUES
@@ -43,8 +43,9 @@ CREATE TRIGGER note_dav_properties_delete AFTER DELETE ON dav_properties
 CREATE TRIGGER count_rename AFTER UPDATE OF name_key ON entry
     BEGIN UPDATE entry SET rename_count = rename_count + 1 WHERE entry_id = NEW.parent_id; END;
 
--- The commit applies the notes to all folders above: db.py inserts a note with an empty ID.
--- PostgreSQL differs: the trigger is deferred to the commit, locks the drives, and applies its transaction's notes.
+-- On commit, db.py inserts a row with an empty ID, which applies the queued changes to all ancestor folders. On
+-- PostgreSQL, the trigger is instead deferred until the commit, locks the drives, and applies its own transaction's
+-- changes.
 CREATE TRIGGER apply_entry_changes AFTER INSERT ON entry_change BEGIN
     UPDATE entry SET stamp = stamp + 1, total_bytes = total_bytes + above.added_bytes FROM (
         WITH RECURSIVE chain (entry_id, added_bytes, step) AS (
@@ -56,13 +57,13 @@ CREATE TRIGGER apply_entry_changes AFTER INSERT ON entry_change BEGIN
     DELETE FROM entry_change WHERE TRUE;
 END;
 
--- Fires for an entry without a number. PostgreSQL differs: a sequence gives the numbers.
+-- Fires for an entry without a number. On PostgreSQL, the numbers come from a sequence instead.
 CREATE TRIGGER number_entry AFTER INSERT ON entry BEGIN
     UPDATE cluster SET last_entry_number = last_entry_number + 1;
     UPDATE entry SET entry_number = (SELECT last_entry_number FROM cluster) WHERE rowid = NEW.rowid;
 END;
 
--- The time of change by which photos are listed.
+-- The modification time used to order photos.
 
 CREATE TRIGGER redate_version AFTER UPDATE OF modified_ns ON version BEGIN
     UPDATE media SET changed_at = (
@@ -75,9 +76,10 @@ CREATE TRIGGER redate_entry AFTER UPDATE OF version_id, modified_at ON entry BEG
         WHERE version.version_id = media.version_id) WHERE version_id = NEW.version_id;
 END;
 
--- The totals of a drive, see files/totals.py. ADD (rows) and SUBTRACT (rows) stand for an upsert into drive_total of
--- the rows' count and bytes, by account, kind and name.
--- PostgreSQL differs: it adds inserted rows once for a statement, and computes the month by to_char.
+-- Drive totals; see files/totals.py. ADD (rows) and SUBTRACT (rows) are shorthand for an upsert of the rows' count and
+-- bytes into drive_total, grouped by account, kind and name.
+--
+-- On PostgreSQL, inserted rows are added once per statement, and the month is computed with to_char.
 
 CREATE TRIGGER total_entry_insert AFTER INSERT ON entry BEGIN
     ADD (SELECT NEW.account_id, 'entry' AS kind, NEW.kind AS name, 0 AS size_bytes WHERE NEW.purged_at IS NULL);

@@ -1,6 +1,6 @@
-"""Accept TCP connections in an event loop, so that a cancellation loses none.
+"""Accept TCP connections in an event loop without losing any on cancellation.
 
-The loop's own `sock_accept` passes the connection through a future, and leaves it open if that future is cancelled.
+The loop's own `sock_accept` passes the connection through a future, and leaks it if that future is cancelled.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# After a failure to accept, as when descriptors have run out, the listener pauses for this long.
+# How long the listener pauses after failing to accept, for example because it ran out of file descriptors.
 RETRY_S = 0.1
 
 
 async def accept(listener: socket.socket) -> tuple[socket.socket, tuple[Any, ...]]:
-    """Wait for the next connection, and return it with its peer's address. Neither socket blocks.
+    """Wait for the next connection, and return it with the peer's address. Both sockets are non-blocking.
 
-    The caller must hand the connection to its owner before it awaits anything else.
+    The caller must hand the connection over to its owner before awaiting anything else.
     """
     while True:
         try:

@@ -1,4 +1,4 @@
-"""Ask Avahi for the `.local` name that it announces for this machine by multicast DNS."""
+"""Ask Avahi which `.local` hostname it announces for this machine over multicast DNS."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import json
 import subprocess
 
 SERVER = ("org.freedesktop.Avahi", "/", "org.freedesktop.Avahi.Server")
-# In this state, Avahi has made sure that no other machine has its name.
+# The state in which Avahi has confirmed that no other machine uses its hostname.
 RUNNING = "2"
 TIMEOUT_S = 5
 
 
 def announced_name() -> str:
-    """Return the name, or "" if Avahi isn't running. It ends in a number if Avahi has seen a conflict."""
+    """Return the hostname, or "" if Avahi isn't running. It ends in a number if Avahi detected a conflict."""
     return _ask("GetHostNameFqdn").lower() if _ask("GetState") == RUNNING else ""
 
 

@@ -1,10 +1,11 @@
-"""Speak the part of HTTP/1.1 in which chunks travel between clients and nodes.
+"""The subset of HTTP/1.1 used to transfer chunks between clients and nodes.
 
     GET /chunks/ID    Ticket                                      -> 200, the encrypted chunk
     PUT /chunks/ID    Ticket, Checksum, Content-Length, Onward    -> 200, Receipt, Onward-Receipts
 
-The standard library has no deadline for a whole message, so a trickling peer could hold a thread. h11 copies bodies.
-TLS works on buffers, because an SSLSocket calls the system for every 16 KiB, which costs half as much CPU time again.
+The standard library has no deadline for a whole message, so a peer that trickles data could tie up a thread, and h11
+copies message bodies. TLS runs on memory buffers, because an SSLSocket makes a system call for every 16 KiB, which uses
+50% more CPU time.
 """
 
 from __future__ import annotations
@@ -25,21 +26,21 @@ if TYPE_CHECKING:
 PATH = "/chunks/"
 HEAD_BYTES = 2048
 
-# Larger pieces would no longer fit into the processor's cache.
+# Larger pieces wouldn't fit in the CPU cache.
 PIECE_BYTES = 256 << 10
 
 
 def tune(connected: socket.socket, *, is_loopback: bool) -> None:
-    """Set the options of a new connection. Raises: OSError."""
+    """Set the socket options for a new connection. Raises: OSError."""
     connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     if is_loopback:
-        # Where BBR is the default, its timers take two fifths of a sender's CPU time, and here no line needs pacing.
+        # Where BBR is the default, its timers use 40% of the sender's CPU time, and loopback doesn't need pacing.
         with suppress(AttributeError, OSError):
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
 
 
 def connect(host: str, port: int, context: ssl.SSLContext | None, name: str, timeout_s: float) -> ChunkConnection:
-    """Connect to a node. With a `context`, its certificate must be for `name`. Raises: OSError."""
+    """Connect to a node. If `context` is given, the node's certificate must match `name`. Raises: OSError."""
     try:
         connection = ChunkConnection(socket.create_connection((host.strip("[]"), port), timeout_s))
     except ValueError as error:
@@ -62,11 +63,11 @@ def client_context(authorities: bytes) -> ssl.SSLContext:
 
 
 class ChunkConnection:
-    """One end of a connection. Methods raise OSError, which is a TimeoutError once the allowed time is over."""
+    """One end of a connection. Methods raise OSError on failure, or TimeoutError if a time limit is exceeded."""
 
     def __init__(self, connected: socket.socket) -> None:
         self.socket = connected
-        # These bytes arrived together with the head of a message, and are not read yet.
+        # Unread bytes that arrived along with a message's headers.
         self._ahead = b""
         self._silence_s = 0.0
         self._ends_at = 0.0
@@ -75,7 +76,7 @@ class ChunkConnection:
         self._outgoing = ssl.MemoryBIO()
 
     def secure(self, context: ssl.SSLContext, name: str | None = None) -> None:
-        """Make the TLS handshake: as the client of the server `name`, or without a name as the server."""
+        """Perform the TLS handshake, as a client of the server `name`, or as the server if `name` is None."""
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=name is None, server_hostname=name)
         while True:
             try:
@@ -88,12 +89,12 @@ class ChunkConnection:
             self._receive_records()
 
     def allow(self, total_s: float, silence_s: float) -> None:
-        """Limit the time of all that follows, and of each pause in it."""
+        """Set an overall time limit and an idle timeout for the operations that follow."""
         self._ends_at = time.monotonic() + total_s
         self._silence_s = silence_s
 
     def read_head(self) -> tuple[list[str], dict[str, str]]:
-        """Return the three parts of the first line, and the headers by their names in lower case."""
+        """Return the three parts of the start line, and the headers keyed by lower-case name."""
         while b"\r\n\r\n" not in self._ahead:
             if len(self._ahead) >= HEAD_BYTES:
                 raise ConnectionError("the headers are too long")
@@ -120,7 +121,7 @@ class ChunkConnection:
         self.send("\r\n".join([*lines, "", ""]).encode())
 
     def send(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
-        """`on_sent` gets the number of further bytes that have left, those of TLS included."""
+        """Send `data`, calling `on_sent` with the number of bytes in each write, including TLS overhead."""
         for start in range(0, len(data), PIECE_BYTES):
             piece = data[start : start + PIECE_BYTES]
             if self._tls:
@@ -142,7 +143,7 @@ class ChunkConnection:
             offset += sent
 
     def interrupt(self) -> None:
-        """Make the thread that uses the connection fail."""
+        """Shut down the socket, so that the thread using the connection gets an error."""
         with suppress(OSError):
             self.socket.shutdown(socket.SHUT_RDWR)
 
@@ -151,7 +152,7 @@ class ChunkConnection:
 
     def _send_raw(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
         left = memoryview(data)
-        # The loop replaces `sendall`, whose timeout would limit the whole piece instead of a pause.
+        # Not `sendall`, because its timeout would apply to the whole piece rather than to idle time.
         while left:
             self._set_timeout()
             sent = self.socket.send(left)
@@ -168,7 +169,7 @@ class ChunkConnection:
         raise TimeoutError
 
     def _receive(self, buffer: memoryview) -> int:
-        """Fill the beginning of `buffer` with what has arrived, and return its length."""
+        """Read the available data into the start of `buffer`, and return the number of bytes read."""
         if self._tls is None:
             self._set_timeout()
             return _unless_ended(self.socket.recv_into(buffer))

@@ -1,4 +1,4 @@
-"""Keep a gRPC channel to another machine of the cluster, and replace it when this machine's certificate changes.
+"""Maintain a gRPC channel to another machine in the cluster, and replace it when this machine's certificate changes.
 
 Calls in progress finish on the old channel.
 """
@@ -26,23 +26,23 @@ if TYPE_CHECKING:
 Calls = TypeVar("Calls")
 log = logging.getLogger(__name__)
 
-# The checks whether this machine's certificate has changed are this far apart.
+# How often to check whether this machine's certificate has changed.
 LOOK_S = 0.5
 
-# A replaced channel stays open for this long, so that its calls can finish.
+# How long a replaced channel stays open, so that its calls can finish.
 LONGEST_CALL_S = 900.0
 
-# The result of a TLS diagnosis is used again for this long.
+# How long the result of a TLS diagnosis is cached.
 REMEMBERED_S = 10.0
 
 
 class ClusterChannel(Generic[Calls]):
-    """A gRPC channel to one machine of the cluster. Create it within a running event loop.
+    """A gRPC channel to one machine in the cluster. Must be created inside a running event loop.
 
-    `calls(channel)` returns the object whose methods are the gRPC calls, such as a stub.
+    `calls(channel)` returns an object with a method for each RPC, such as a stub.
 
-    `current_tls` returns this machine's key, certificate and trusted authorities, and is called repeatedly.
-    None means plaintext.
+    `current_tls` is called repeatedly, and returns this machine's key, certificate and trusted CAs. None means
+    plaintext.
 
     `expected`: the name that the other machine's certificate must contain.
     """
@@ -65,7 +65,7 @@ class ClusterChannel(Generic[Calls]):
         self._expected = expected
         self._options = options
         self._closing: set[asyncio.Task[None]] = set()
-        # This is the result of the newest TLS diagnosis.
+        # The result of the latest TLS diagnosis.
         self._diagnosis: asyncio.Future[CloudError | None] | None = None
         self._diagnosed_at = -REMEMBERED_S
         self._next_check_at = time.monotonic() + LOOK_S
@@ -75,9 +75,9 @@ class ClusterChannel(Generic[Calls]):
 
     @property
     def calls(self) -> Calls:
-        """Return the stub of the current channel.
+        """Return the stub for the current channel.
 
-        Use it at once, without an await in between, because the channel may be replaced.
+        Use it immediately, with no await in between, because the channel may be replaced.
         """
         if self._current_tls and time.monotonic() >= self._next_check_at:
             self._next_check_at = time.monotonic() + LOOK_S
@@ -94,7 +94,7 @@ class ClusterChannel(Generic[Calls]):
             failure.details() or ""
         ):
             return None
-        # Calls that fail at the same time share one diagnosis, because it occupies a thread for seconds.
+        # Concurrent failures share one diagnosis, because it ties up a thread for seconds.
         is_recent = time.monotonic() - self._diagnosed_at < REMEMBERED_S
         if self._diagnosis is None or (self._diagnosis.done() and not is_recent):
             self._diagnosed_at = time.monotonic()
@@ -103,7 +103,7 @@ class ClusterChannel(Generic[Calls]):
         return await shielded(self._diagnosis)
 
     async def reconnect(self) -> None:
-        """Cancel the calls in progress, and use a new connection for the next."""
+        """Cancel the calls in progress, and use a new connection for later calls."""
         old = self._channel
         self._channel = self._open_channel()
         self._calls = self._make_calls(self._channel)
@@ -117,8 +117,8 @@ class ClusterChannel(Generic[Calls]):
         await self._channel.close()
 
     def _open_channel(self) -> Channel:
-        # Do not share a connection with other channels to this address. After a failed attempt, gRPC would let a new
-        # channel wait, too.
+        # Don't share a connection with other channels to this address. Otherwise, after a failed connection attempt,
+        # gRPC would make a new channel wait too.
         options = [*self._options, ("grpc.use_local_subchannel_pool", 1)]
         if self._tls is None:
             return grpc.aio.insecure_channel(self.address, options=options)

@@ -1,4 +1,6 @@
-"""A client's channel to several gateways of one cluster: it stays with one while that works, then takes the next."""
+"""A client channel to several gateways in a cluster. It uses one gateway until that fails, then switches to the
+next.
+"""
 
 from __future__ import annotations
 
@@ -18,20 +20,20 @@ if TYPE_CHECKING:
 
 PROBE_S = 3.0
 
-# A gateway that has just returned seems absent until gRPC connects again, so it gets this much time.
+# The grace period for a gateway that has just come back, which looks unreachable until gRPC reconnects.
 RECONNECT_S = 3.0
 
-# After a pause of this length the gateway is probed again, so that no change is sent to one that has vanished.
+# The idle time after which the gateway is probed again, so that writes aren't sent to a gateway that has disappeared.
 QUIET_S = 5.0
 
-# This service reports that it is serving while the gateway reaches its database.
+# The service to probe. It reports SERVING as long as the gateway can reach its database.
 PROBED = "cloudstorage.AuthService"
 
 AWAY = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 
 class State(enum.IntEnum):
-    """The result of a probe. If no gateway serves, the highest one gives the most useful error."""
+    """The result of a probe. If no gateway is serving, the one with the highest state gives the most useful error."""
 
     ABSENT = 0
     SLOW = 1
@@ -40,11 +42,11 @@ class State(enum.IntEnum):
 
 
 class FailoverChannel:
-    """Offers what stubs need of a `grpc.Channel`. `channels`: by address, in order of preference."""
+    """Implements the parts of `grpc.Channel` that stubs need. `channels`: keyed by address, in order of preference."""
 
     def __init__(self, channels: Mapping[str, grpc.Channel]) -> None:
         self.channels = channels
-        # This is the address of the gateway in use.
+        # The address of the current gateway.
         self.address = next(iter(channels))
         self._trusted_until_s = 0.0
         self._has_failed = False
@@ -55,17 +57,17 @@ class FailoverChannel:
         self.stream_unary = functools.partial(_Method, self, "stream_unary")
 
     def choose(self) -> str:
-        """Return the address for the next call. After a failure or a pause, this probes the gateways."""
+        """Return the address for the next call, probing the gateways first after a failure or idle period."""
         with self._lock:
             if self._has_failed or time.monotonic() >= self._trusted_until_s:
-                # The flag is cleared first, so that a failure during the probes counts.
+                # Clear the flag first, so that a failure during the probes isn't lost.
                 self._has_failed = False
                 self._choose_again()
             self._trusted_until_s = time.monotonic() + QUIET_S
             return self.address
 
     def note(self, failure: grpc.Call) -> None:
-        """Let the next call choose again if this failure may be the gateway's own."""
+        """Make the next call choose a gateway again, if this failure may be specific to the current one."""
         if rpc.status_seen(failure) in AWAY:
             self._has_failed = True
 
@@ -76,7 +78,7 @@ class FailoverChannel:
     def _choose_again(self) -> None:
         """Probe the gateways, and switch to the best one.
 
-        If a gateway served at the last probe and none does now, the probes are repeated for up to RECONNECT_S.
+        If a gateway was serving at the last probe but none is now, keep probing for up to `RECONNECT_S`.
         """
         until_s = time.monotonic() + (RECONNECT_S if self._state is State.SERVING else 0)
         while True:
@@ -86,7 +88,10 @@ class FailoverChannel:
             time.sleep(0.2)
 
     def _best(self) -> tuple[str, State]:
-        """Probe the gateway in use and then the others, until one serves. Return the best address with its state."""
+        """Return the best gateway's address and state.
+
+        The current gateway is probed first, followed by the others until one is serving.
+        """
         states = {}
         for address in sorted(self.channels, key=lambda address: address != self.address):
             states[address] = _probe(self.channels[address])
@@ -96,7 +101,7 @@ class FailoverChannel:
 
 
 class _Method:
-    """An RPC that goes to the gateway in use."""
+    """An RPC that is sent to the current gateway."""
 
     def __init__(self, owner: FailoverChannel, kind: str, path: str, **options: Any) -> None:
         self._owner = owner
@@ -110,7 +115,7 @@ class _Method:
 
 
 class _UnaryMethod(_Method):
-    """An RPC that is repeated at another gateway if it only reads, or was never sent."""
+    """An RPC that is retried on another gateway if it's read-only or was never sent."""
 
     def __call__(self, request: object, **options: Any) -> Any:
         untried = dict(self._at)
@@ -129,13 +134,13 @@ class _UnaryMethod(_Method):
 
 
 def may_repeat(failure: grpc.Call, request: object) -> bool:
-    """Return whether a call failed for lack of an answer, and only reads or was never sent."""
+    """Return whether a call can be retried: it got no response, and it's read-only or was never sent."""
     is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
     return rpc.status_seen(failure) in AWAY and (is_unsent or rpc_rules.only_reads(request))
 
 
 def _probe(channel: grpc.Channel) -> State:
-    """Ask a gateway's health service, and classify the result. ANSWERING means that it is there but does not serve."""
+    """Query a gateway's health service and classify the result. ANSWERING means reachable but not serving."""
     try:
         reply = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest(service=PROBED), PROBE_S)
     except grpc.RpcError as error:

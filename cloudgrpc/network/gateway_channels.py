@@ -1,4 +1,4 @@
-"""A node's channels to its gateways. It calls the one that answered last, and the others when that one fails."""
+"""A node's channels to its gateways. Calls go to the gateway that responded last, and fail over to the others."""
 
 from __future__ import annotations
 
@@ -27,18 +27,21 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Another gateway may answer differently. All other errors come from the database that they share.
+# Errors that another gateway might not return. All other errors come from the database that the gateways share.
 OF_ONE_GATEWAY = (Unavailable, CallTooSlow, Disagreed, NotOffered, Internal, ClusterSecretWrong, AuthorityMissing)
-# Calls in a row without an answer, after which the connection is replaced. The system would try a dead one for a
-# quarter of an hour. Two are too few, because a new connection takes long on a line that is merely full.
+# The number of consecutive timeouts after which the connection is replaced. The OS would keep trying a dead connection
+# for 15 minutes. Two would be too few, because reconnecting is slow on a network that is merely congested.
 MAX_SILENCES = 3
 
 
 class GatewayChannels:
-    """`addresses`: HOST:PORT, or several with commas between. The other arguments are those of ClusterChannel."""
+    """Channels to all of a node's gateways.
+
+    `addresses`: one or more HOST:PORT values, separated by commas. The other arguments are passed to ClusterChannel.
+    """
 
     def __init__(self, addresses: str, current_tls: Callable[[], rpc.Tls] | None, expected: str) -> None:
-        # Any, because the generated stubs have types only for synchronous calls.
+        # Typed as Any, because the generated stubs only have types for synchronous calls.
         self._channels: deque[ClusterChannel[Any]] = deque(
             ClusterChannel(host, port, NodeServiceStub, current_tls=current_tls, expected=expected)
             for host, port in rpc.places(addresses)
@@ -46,7 +49,7 @@ class GatewayChannels:
         self._silences: Counter[str] = Counter()
 
     async def call(self, method: str, request: object, secret: str, timeout_s: float) -> Any:
-        """Call a method of NodeService that may be repeated. `timeout_s`: for each gateway. Raises: CloudError."""
+        """Call a NodeService method that is safe to retry. `timeout_s` applies per gateway. Raises: CloudError."""
         errors = []
         for channel in list(self._channels):
             try:
@@ -63,7 +66,7 @@ class GatewayChannels:
                 if errors:
                     log.warning("switched to the gateway at %s: %s", channel.address, errors[0])
                 return reply
-        # An error from a gateway that answered is preferred, because it says more than silence does.
+        # Prefer an error from a gateway that responded, because it's more informative.
         raise min(errors, key=lambda error: isinstance(error, GatewayUnreachable))
 
     async def reconnect(self) -> None:
@@ -75,7 +78,7 @@ class GatewayChannels:
             await channel.close()
 
     async def _note(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
-        """Count the timeouts of a gateway in a row, and replace its connection after MAX_SILENCES of them."""
+        """Count a gateway's consecutive timeouts, and reconnect after `MAX_SILENCES` of them."""
         self._silences[channel.address] = self._silences[channel.address] + 1 if is_silent else 0
         if self._silences[channel.address] >= MAX_SILENCES:
             self._silences[channel.address] = 0

@@ -1,7 +1,7 @@
-"""Follow the machine when the router of a home network gives it another address than the settings name.
+"""Switch to the machine's new IP address when a home router assigns it a different one from the one in the settings.
 
-The gateway records the configured address while the machine has it. Only that address is ever replaced, because one
-that the machine never had may lead to it through a proxy or a forwarded port.
+The gateway records the configured address while the machine still has it. Only that recorded address is ever replaced,
+because an address that the machine never had may reach it through a proxy or port forwarding.
 """
 
 from __future__ import annotations
@@ -25,19 +25,19 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# This file is in the data folder.
+# The name of the file, in the data folder, that stores the recorded address.
 RECORD = "home-address"
 POLL_INTERVAL_S = 2.0
 
 
 def remember(configured: Config) -> None:
-    """Record the machine's address if the settings name it, and forget one that they no longer name."""
+    """Record the machine's address if it's in the settings, and forget a recorded one that no longer is."""
     hosts = _hosts(configured)
     if recorded(configured) in hosts:
         return
     record = configured.data_folder / RECORD
     present = _present_address()
-    # A gateway must also start on a full disk. The next call tries again.
+    # The gateway must be able to start even on a full disk. The next call will try again.
     with suppress(OSError):
         record.unlink(missing_ok=True)
         if present in hosts:
@@ -53,7 +53,7 @@ def recorded(config: Config) -> str:
 
 
 def followed(configured: Config) -> Config:
-    """Return the settings with the machine's present address in the place of one that it has lost."""
+    """Return the settings with the machine's current address substituted for one it no longer has."""
     former = recorded(configured)
     if former not in _hosts(configured) or is_own_address(former):
         return configured
@@ -64,7 +64,7 @@ def followed(configured: Config) -> Config:
     def moved(url: str) -> str:
         return url.replace(former, present, 1) if urlsplit(url).hostname == former else url
 
-    # The settings may name the present address already, as a further one.
+    # Remove duplicates, because the settings may already list the current address as an additional URL.
     public_url, *other_urls = dict.fromkeys(map(moved, (configured.web.public_url, *configured.web.other_urls)))
     web = replace(configured.web, public_url=public_url, other_urls=tuple(other_urls))
     cluster = configured.cluster
@@ -74,7 +74,7 @@ def followed(configured: Config) -> Config:
 
 
 async def wait_for_change(configured: Config, running: Config) -> None:
-    """Return when the settings in use name the wrong address. A pulled cable is no change."""
+    """Wait until the address in the running settings is out of date. An unplugged cable doesn't count."""
     while followed(configured) == running or not _present_address():
         remember(configured)
         await asyncio.sleep(POLL_INTERVAL_S)
@@ -85,7 +85,7 @@ async def wait_for_change(configured: Config, running: Config) -> None:
 
 
 def concerns(running: Config) -> list[Concern]:
-    """Return a warning while the settings in use have another address than the configured one."""
+    """Return a warning if the running settings use a different address from the configured one."""
     former = recorded(running)
     if not former or former in _hosts(running):
         return []
@@ -94,11 +94,11 @@ def concerns(running: Config) -> list[Concern]:
 
 
 def name_concerns(config: Config) -> list[LocalNameChanged]:
-    """Return a warning if Avahi announces another `.local` name than the settings have. This starts a program."""
+    """Return a warning if Avahi announces a `.local` hostname that isn't in the settings. Runs a subprocess."""
     urls = (config.web.public_url, *config.web.other_urls) if config.cluster.gateway_host else ()
     names = [urlsplit(url).hostname or "" for url in urls if is_local_url(url)]
     present = avahi.announced_name() if names else ""
-    # `setup` adds Avahi's name last.
+    # `setup` adds Avahi's hostname last.
     return [LocalNameChanged(former=names[-1], present=present)] if present and present not in names else []
 
 
@@ -107,15 +107,18 @@ def is_local_url(url: str) -> bool:
 
 
 def _present_address() -> str:
-    """Return the machine's address if it is on a home network, and otherwise ""."""
+    """Return the machine's address if it's on a home network, or "" otherwise."""
     address = own_address()
-    # A machine gives itself a link-local address while the router does not answer.
+    # A machine assigns itself a link-local address when the router isn't responding.
     is_link_local = address.startswith("169.254.")
     return address if is_home_url(f"http://{address}") and not is_link_local else ""
 
 
 def _hosts(config: Config) -> set[str]:
-    """Return the hosts by which people and boxes reach a drive without a public name. Other drives have none."""
+    """Return the hosts that users and remote nodes use to reach a server that has no public domain.
+
+    For any other server, the set is empty.
+    """
     if not config.cluster.gateway_host:
         return set()
     hosts = (urlsplit(url).hostname for url in (config.web.public_url, *config.web.other_urls))

@@ -1,6 +1,6 @@
-"""Define what all gRPC connections share: message sizes, timeouts, TLS, memory settings, and how errors are sent.
+"""Shared gRPC configuration: message sizes, timeouts, TLS, memory settings and error encoding.
 
-An error is sent as a gRPC status and message. Its code is in the trailing metadata `cloudgrpc-error`.
+An error is sent as a gRPC status and message, with its code in the `cloudgrpc-error` trailing metadata.
 """
 
 from __future__ import annotations
@@ -41,41 +41,43 @@ if TYPE_CHECKING:
 ERROR_KEY = "cloudgrpc-error"
 CLIENT_KEY = "cloudgrpc-client"
 
-# This key of the metadata holds the error's facts as JSON.
+# Metadata key for the error's `facts`, as JSON.
 FACTS_KEY = "cloudgrpc-facts"
 
-# Longer facts are shortened, because the trailing metadata may have only 8 KiB.
+# Longer facts are truncated, because trailing metadata is limited to 8 KiB.
 FACT_BYTES = 260
 
-# This key of the metadata holds the seconds until the client may retry.
+# Metadata key for the number of seconds the client must wait before retrying.
 WAIT_KEY = "cloudgrpc-retry-after"
 
-# This key stands in the first metadata of an event stream. The stream sends all events after the one that it names.
+# Key in an event stream's initial metadata. The stream sends every event after the one with this ID.
 EVENT_KEY = "cloudgrpc-event-id"
 
 SECRET_KEY = "cloudgrpc-cluster-secret"  # noqa: S105 - the name of a metadata key, not a secret
-# The node that a call is meant for, since another node may use its port now. In a tunnel, the node that opens it.
+# Metadata key for the node a request is addressed to, since a different node may have taken over its port. For a
+# tunnel, it identifies the node that opens the tunnel.
 NODE_KEY = "cloudgrpc-node"
 
-# File data in one message to a client; with 64 KiB, a download would cost three times the CPU time.
+# The amount of file data per message to a client. At 64 KiB, a download would use three times as much CPU time.
 PIECE_BYTES = 1 << 20
 
-# This is the largest message that the API's documentation allows.
+# The maximum message size according to the API documentation.
 MESSAGE_BYTES = 4 << 20
 
-# This is added to the limit, because a chunk of 4 MiB is sent together with its ID and checksum.
+# Headroom on top of that limit, because a 4 MiB chunk is sent together with its ID and checksum.
 MESSAGE_SLACK = 64 << 10
 
-# Limits of UploadFiles and DownloadFiles: the number of files, their total size, and the size of each. With its
-# encrypted copies, such a call needs no more memory than one chunk.
+# Limits for UploadFiles and DownloadFiles: file count, total size and size per file. Even with its encrypted copies, a
+# batch needs no more memory than one chunk.
 BATCH_FILES = 64
 BATCH_BYTES = 2 << 20
 SMALL_FILE_BYTES = 256 << 10
 
-# This is the longest error message. On the wire it can triple, because each byte may be escaped.
+# The maximum size of an error message. It can triple on the wire, because every byte may be escaped.
 WORDS_BYTES = 2_000
 
-# The last two options save memory. Without them, eight parallel uploads grew the gateway by 400-600 MiB.
+# The last two options save memory. Without them, eight parallel uploads increased the gateway's memory use by 400-600
+# MiB.
 OPTIONS: list[tuple[str, int]] = [
     ("grpc.max_receive_message_length", MESSAGE_BYTES + MESSAGE_SLACK),
     ("grpc.max_send_message_length", MESSAGE_BYTES + MESSAGE_SLACK),
@@ -83,57 +85,59 @@ OPTIONS: list[tuple[str, int]] = [
     ("grpc.http2.lookahead_bytes", 1 << 20),
 ]
 
-# During a quiet call, a client's pings are this far apart.
+# The interval between a client's keepalive pings while a call is idle.
 PING_S = 30.0
 
 
 def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
-    """Return the options with which a client notices a dead server during a call without a deadline."""
+    """Return the options that let a client detect a dead server during a call with no deadline."""
     return [
         ("grpc.keepalive_time_ms", int(ping_s * 1000)),
         ("grpc.keepalive_timeout_ms", 15_000),
-        # With 0 there is no limit on pings, however long the call is quiet.
+        # 0 allows unlimited pings, however long the call is idle.
         ("grpc.http2.max_pings_without_data", 0),
     ]
 
 
 def server_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
-    """Return the options with which a server accepts these pings, and notices a dead client."""
+    """Return the options that let a server accept keepalive pings and detect dead clients."""
     return [
         ("grpc.keepalive_time_ms", int(2 * ping_s * 1000)),
-        # By default gRPC allows one ping in 5 minutes, and hangs up after two too many. The margin is for delayed ones.
+        # By default, gRPC allows one ping every 5 minutes and disconnects after two excess pings. The margin allows for
+        # delayed pings.
         ("grpc.http2.min_ping_interval_without_data_ms", int(ping_s * 1000 / 3)),
         ("grpc.http2.max_pings_without_data", 0),
-        # A paused client still pings for a download that the server has already sent to its end.
+        # A paused client keeps pinging for a download that the server has already finished sending.
         ("grpc.keepalive_permit_without_calls", 1),
     ]
 
 
 # SO_REUSEPORT is off, because it would let two servers share a port by accident.
 SERVER_OPTIONS = [*OPTIONS, ("grpc.so_reuseport", 0), *server_keepalive()]
-# Certificates are checked only when a connection begins. So a server closes connections between the cluster's machines
-# after this time. A revoked certificate or a replaced authority then stops working soon. Calls in progress may finish.
+# Certificates are only verified when a connection is opened, so servers close intra-cluster connections at this age.
+# This ensures that a revoked certificate or a replaced CA soon stops working. In-flight calls are allowed to finish.
 CONNECTION_S = 300.0
 
 
 def cluster_options(connection_s: float = CONNECTION_S) -> list[tuple[str, int]]:
-    """Return the options of a gRPC server that requires a certificate from every caller."""
+    """Return the options for a gRPC server that requires a certificate from every client."""
     return [*SERVER_OPTIONS, ("grpc.max_connection_age_ms", int(connection_s * 1000))]
 
 
 CHANNEL_OPTIONS = [
     *OPTIONS,
     ("grpc.initial_reconnect_backoff_ms", 200),
-    # gRPC also uses this value as the timeout of one attempt to connect. With 200 ms, a busy or distant server would
-    # never be reached.
+    # gRPC also uses this value as the timeout for each connection attempt. At 200 ms, a busy or distant server would be
+    # unreachable.
     ("grpc.min_reconnect_backoff_ms", 5_000),
     ("grpc.max_reconnect_backoff_ms", 2_000),
-    # A web proxy in the environment must not be used for gRPC connections.
+    # Ignore any HTTP proxy that is configured in the environment.
     ("grpc.enable_http_proxy", 0),
 ]
-# Between the cluster's machines. On a full line of 0.5 Mbit/s a handshake takes 4 s, and 3 s more for a lost packet.
+# Options for channels within the cluster. On a saturated 0.5 Mbit/s connection, a handshake takes 4 s, plus another 3 s
+# if a packet is lost.
 CLUSTER_CHANNEL_OPTIONS = [*(dict(CHANNEL_OPTIONS) | {"grpc.min_reconnect_backoff_ms": 15_000}).items()]
-# Files with the authorities that the system trusts, on Debian, Fedora and macOS.
+# Paths of the system CA bundle on Debian, Fedora and macOS.
 SYSTEM_ROOTS = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem")
 
 _M_TRIM_THRESHOLD = -1
@@ -143,10 +147,9 @@ _M_ARENA_MAX = -8
 
 @dataclass(frozen=True)
 class Tls:
-    """The key and certificate that one side of a connection presents, and the authorities that it trusts, as PEM.
+    """The key, certificate and trusted CAs for one side of a connection, in PEM format.
 
-    `key`, `certificate`: b"" for a client without a certificate. `roots`: b"" for the authorities that the system
-    trusts.
+    `key` and `certificate` are b"" for a client with no certificate. `roots` is b"" to use the system's CAs.
     """
 
     key: bytes = field(repr=False)
@@ -155,9 +158,9 @@ class Tls:
 
 
 def tune_allocator() -> None:
-    """Make glibc keep large buffers in the process instead of returning them to the system.
+    """Make glibc keep large freed buffers instead of returning them to the OS.
 
-    Otherwise it would map and unmap memory for every chunk of 4 MiB, and the page faults would take much CPU time.
+    Otherwise it would map and unmap memory for every 4 MiB chunk, and the page faults would use a lot of CPU time.
     """
     if sys.platform != "linux":
         return
@@ -184,19 +187,27 @@ def are_loopback(listed: str) -> bool:
 
 
 def check_listen(host: str, allow_plaintext: bool) -> None:
-    """Refuse to listen in plaintext for other machines, unless the settings allow it. Raises: PlaintextRefused."""
+    """Reject a plaintext listener on a non-loopback host, unless the settings allow it.
+
+    Raises: PlaintextRefused.
+    """
     if not allow_plaintext and not is_loopback(host):
         raise PlaintextRefused(host=host)
 
 
 def check_http(host: str, allow_plaintext: bool) -> None:
-    """Refuse to serve HTTP to other machines, unless the settings allow it. Raises: HttpInPlaintext."""
+    """Reject plain HTTP on a non-loopback host, unless the settings allow it.
+
+    Raises: HttpInPlaintext.
+    """
     if not allow_plaintext and not is_loopback(host):
         raise HttpInPlaintext(host=host)
 
 
 def check_call(address: str, allow_plaintext: bool) -> None:
-    """Refuse to call another machine in plaintext, unless the settings allow it. `address`: as for `addresses`.
+    """Reject a plaintext call to another machine, unless the settings allow it.
+
+    `address` has the format that `addresses` accepts.
 
     Raises: PlaintextCall.
     """
@@ -207,9 +218,9 @@ def check_call(address: str, allow_plaintext: bool) -> None:
 def listen(
     server: grpc.aio.Server, host: str, port: int, flag: str, credentials: grpc.ServerCredentials | None = None
 ) -> int:
-    """Let the server listen on an address, and return the port. Without credentials it uses plaintext.
+    """Bind the server to an address and return the port. Use plaintext if there are no credentials.
 
-    `port`: 0 for any free port. `flag`: the option for changing the port, to name in an error.
+    Pass 0 as `port` to use any free port. `flag` is the option that sets the port, for use in error messages.
 
     Raises: PortInUse, AddressUnusable.
     """
@@ -219,17 +230,17 @@ def listen(
             return server.add_insecure_port(address(host, port))
         return server.add_secure_port(address(host, port), credentials)
     except RuntimeError as error:
-        # Another program has taken the port since `check_port`.
+        # Another program took the port after `check_port` ran.
         raise PortInUse(port=port, host=host, flag=flag) from error
 
 
 def server_credentials(source: Callable[[], Tls], *, demand: bool) -> grpc.ServerCredentials:
-    """Return server credentials that change while the server runs.
+    """Return server credentials that can be rotated while the server is running.
 
-    `source` returns the server's key, certificate and trusted authorities. It is called for every new connection. Open
-    connections keep what they began with.
+    `source` returns the server's key, certificate and trusted CAs, and is called for every new connection. Existing
+    connections keep their original credentials.
 
-    `demand`: refuse clients without a certificate from one of the trusted authorities.
+    If `demand` is true, clients must present a certificate from one of the trusted CAs.
     """
     current = source()
 
@@ -245,7 +256,7 @@ def server_credentials(source: Callable[[], Tls], *, demand: bool) -> grpc.Serve
         current = tls
         return _configuration(tls, demand)
 
-    # gRPC accepts None as the result of `refresh`, but its type stubs do not.
+    # gRPC allows `refresh` to return None, but its type stubs don't.
     return grpc.dynamic_ssl_server_credentials(_configuration(current, demand), refresh, demand)  # type: ignore[arg-type]
 
 
@@ -258,13 +269,13 @@ def channel_credentials(tls: Tls) -> grpc.ChannelCredentials:
 
 
 def system_roots() -> bytes | None:
-    """Return the certificate authorities that this system trusts.
+    """Return the system's trusted CA certificates.
 
-    Return None if no known file contains them. gRPC then uses its built-in list.
+    Return None if they aren't in any of the known files, in which case gRPC uses its built-in list.
     """
     import ssl
 
-    # On Windows, any user could create a folder \etc.
+    # On Windows, any user could create an \etc folder.
     for path in (ssl.get_default_verify_paths().cafile, *(SYSTEM_ROOTS if os.name == "posix" else ())):
         with contextlib.suppress(OSError):
             if path:
@@ -273,14 +284,16 @@ def system_roots() -> bytes | None:
 
 
 def as_named(host: str) -> tuple[str, str]:
-    """Return the channel option that requires the server's certificate to be for `host`, whatever the address is."""
+    """Return the channel option that verifies the server's certificate against `host`, not the address."""
     return ("grpc.ssl_target_name_override", host)
 
 
 def check_port(host: str, port: int, flag: str) -> None:
-    """Check that a server can listen on this address. gRPC's own error would not contain the reason.
+    """Check that a server can listen on this address, since gRPC's own error doesn't say why it can't.
 
-    `flag`: the option for changing the port, to name in an error. Raises: PortInUse, AddressUnusable.
+    `flag` is the option that sets the port, for use in error messages.
+
+    Raises: PortInUse, AddressUnusable.
     """
     try:
         family, kind, protocol, _, target = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0]
@@ -298,12 +311,12 @@ def address(host: str, port: int) -> str:
 
 
 def addresses(listed: str) -> list[str]:
-    """Split HOST:PORT, or several of these with commas between."""
+    """Split a comma-separated list of one or more HOST:PORT addresses."""
     return list(dict.fromkeys(one.strip() for one in listed.split(",")))
 
 
 def places(listed: str) -> list[tuple[str, int]]:
-    """Return the host and port of each of `addresses`."""
+    """Parse a comma-separated list of addresses into (host, port) pairs."""
     return [(host, int(port)) for host, _, port in (one.rpartition(":") for one in addresses(listed))]
 
 
@@ -317,39 +330,42 @@ def trailers_of(error: CloudError) -> tuple[tuple[str, str], ...]:
 
 
 def facts_of(error: CloudError) -> str:
-    """Return an error's facts as JSON for the trailing metadata. Long texts are cut, and other long values dropped."""
+    """Encode an error's facts as JSON for the trailing metadata.
+
+    Long strings are truncated, and other long values are dropped.
+    """
     facts = error.facts
     for name in [name for name, fact in facts.items() if len(json.dumps(fact)) > FACT_BYTES]:
         if isinstance(fact := facts.pop(name), str):
-            # Only this many characters certainly fit, because an escaped character takes up to 12 bytes.
+            # Only 20 characters are guaranteed to fit, because an escaped character takes up to 12 bytes.
             facts[name] = fact[:20] + "…"
     return json.dumps(facts)
 
 
 def short(message: str) -> str:
-    """Return an error message, cut to WORDS_BYTES.
+    """Truncate an error message to `WORDS_BYTES`.
 
-    A message may repeat long input of the caller. If the trailing metadata exceeds 8 KiB, the client sees only a broken
-    connection.
+    A message may echo long input from the client. If the trailing metadata exceeds 8 KiB, all the client sees is a
+    broken connection.
     """
     encoded = message.encode(errors="replace")
     return message if len(encoded) <= WORDS_BYTES else encoded[:WORDS_BYTES].decode(errors="ignore") + " …"
 
 
 def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
-    """Return the status of a failed call: UNAVAILABLE also if a stopping server or a damaged TLS record ended it."""
+    """Return a failed call's status, mapping a server shutdown or corrupt TLS record to UNAVAILABLE."""
     status = failure.code()
     details = failure.details() or ""
-    # A call that we cancelled ourselves has other details.
+    # If we cancelled the call ourselves, the details are different.
     is_dropped = status is grpc.StatusCode.CANCELLED and details == "CANCELLED"
     is_damaged = status is grpc.StatusCode.UNKNOWN and details.startswith("Stream removed")
     return grpc.StatusCode.UNAVAILABLE if is_dropped or is_damaged else status
 
 
 def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError:
-    """Return the error for a failed gRPC call: the server's own, or GatewayUnreachable or CallTooSlow if it sent none.
+    """Convert a failed gRPC call to the error that the server sent.
 
-    `peer`: the server's name in these two errors.
+    If the server didn't send one, fall back to GatewayUnreachable or CallTooSlow, which refer to the server as `peer`.
     """
     status = status_seen(failure)
     details: str = failure.details() or ""
@@ -363,9 +379,10 @@ def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError
 
 
 def reported_error(code: str, status: str, message: str, peer: str, facts: str = "") -> CloudError:
-    """Return the error with this code. `facts`: a JSON object, or "" from an older server.
+    """Build the error that has this code.
 
-    If this version does not know the code, return an error with the same gRPC status.
+    If this version doesn't know the code, return an error with the same gRPC status. `facts` is a JSON object, or ""
+    from an older server.
     """
     if code in CATALOGUE:
         with contextlib.suppress(ValueError, AttributeError):
@@ -378,9 +395,10 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
 
 
 def _facts_in(code: str, message: str) -> dict[str, object]:
-    """Return the facts that decide the advice, which a gateway before 0.4.0 states only in its message.
+    """Extract the facts that determine an error's advice from its message.
 
-    These patterns match the wording of those releases, so don't update them when a message is reworded.
+    Gateways before 0.4.0 send these facts only in the message. The patterns match the wording of those releases, so
+    don't update them when a message is reworded.
     """
     found = re.fullmatch(r"(\w+): (.+)\.", message)
     if code == InvalidField.code and found:

@@ -1,7 +1,7 @@
 """Read the rule that each RPC declares in the proto: who may call it, and whether it changes anything.
 
-The rule is a custom option of protobuf. The gateway's access check, the clients' retries and the manual all read it
-from there, so that they cannot disagree.
+The rule is a custom protobuf option. The gateway's access check, the clients' retry logic and the manual all read that
+option, so they can't disagree.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ def name_of(method: MethodDescriptor) -> str:
 
 @functools.cache
 def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
-    """Return the rules of all RPCs, by `name_of`. Raises: ValueError if a rule is missing or incomplete."""
+    """Return the rule for every RPC, keyed by `name_of`.
+
+    Raises: ValueError if a rule is missing or incomplete.
+    """
     found = {}
     for method in _methods(proto):
         options: Any = method.GetOptions()
@@ -34,17 +37,17 @@ def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
 
 
 def needs_next_role(rule: pb.Rule, request: object) -> bool:
-    """Return whether the request sets the field for which its rule demands the next higher role of an operator."""
+    """Return whether the request sets the field for which the rule requires the next higher admin role."""
     field_name = rule.next_role_with
     return bool(field_name and getattr(request, field_name))
 
 
 def only_reads(request: object) -> bool:
-    """Return whether sending this request changes nothing, so that a client may repeat it."""
+    """Return whether the request is read-only, and therefore safe to retry."""
     rule = _rules_by_request().get(type(request).__name__)
     if rule is None or rule.effect != pb.Rule.READS:
         return False
-    # A field that needs a higher role may turn a reading RPC into one that changes something.
+    # Setting a field that requires a higher role may make an otherwise read-only RPC change something.
     return not needs_next_role(rule, request)
 
 

@@ -1,4 +1,4 @@
-"""Load certificates into Python's own TLS, for what does not use gRPC's."""
+"""Load certificates into Python's `ssl` contexts, for connections that don't use gRPC's TLS."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ if TYPE_CHECKING:
 
 
 def load_certificate(context: ssl.SSLContext, tls: Tls) -> None:
-    """Let a context present this certificate.
+    """Load the certificate and key into an SSL context.
 
-    Python reads a key only from a file. A pipe keeps it off the disk, even if this process is killed.
+    Python can only read a key from a file. Using a pipe keeps the key off the disk, even if this process is killed.
     """
     with _piped(tls.certificate) as certificate, _piped(tls.key) as key:
         context.load_cert_chain(certificate, key)
 
 
 def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
-    """Return a context for a server that asks `source` at every new connection which certificate to present.
+    """Return a server context that gets its certificate from `source` for each new connection.
 
-    Certificates change while a server runs. Open connections keep those that they began with.
+    Certificates can be rotated while the server is running. Existing connections keep their original certificate.
     """
     current = source()
     context = _context_of(current)
@@ -39,7 +39,7 @@ def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
         connection.context = context
 
     entrance = _context_of(current)
-    # Python calls this at every handshake, even if the client names no host.
+    # Python calls this on every handshake, even if the client doesn't send a hostname.
     entrance.sni_callback = choose
     return entrance
 
@@ -54,7 +54,7 @@ def _context_of(tls: Tls) -> ssl.SSLContext:
 
 @contextlib.contextmanager
 def _piped(content: bytes) -> Iterator[str]:
-    """Yield the name of a file that can be read once. `content` must fit into a pipe."""
+    """Yield the path of a file that can be read only once. `content` must fit in a pipe's buffer."""
     source, sink = os.pipe()
     try:
         with os.fdopen(sink, "wb") as file:

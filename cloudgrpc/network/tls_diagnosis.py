@@ -1,4 +1,4 @@
-"""Find out why a TLS connection failed, by connecting once more without gRPC.
+"""Diagnose a failed TLS connection by connecting again without gRPC.
 
 gRPC reports little more than that the connection was closed.
 """
@@ -26,39 +26,39 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.network.rpc import Tls
 
-# The timeout is long, because the server has just answered gRPC but may be busy.
+# A generous timeout, because the server has just responded to gRPC but may be busy.
 PATIENCE_S = 5.0
 
-# In gRPC's message if the connection was never established; otherwise the TLS handshake had succeeded.
+# Part of gRPC's message if the connection was never established. If it's absent, the TLS handshake succeeded.
 NEVER_CONNECTED = "failed to connect"
-# Parts of gRPC's messages if the server answered, but the TLS handshake failed. If no server answers, there is nothing
+# Parts of gRPC's message if the server responded but the TLS handshake failed. If no server responds, there's nothing
 # to diagnose.
 DISAGREED = ("Socket closed", "andshake", "erification", "onnection reset", "SSL")
-# The first bytes that every HTTP/2 client sends. A server that accepted the client's certificate answers them.
-# Otherwise it has closed the connection.
+# The first bytes that every HTTP/2 client sends. A server responds to them if it accepted the client's certificate, and
+# closes the connection if it didn't.
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0"
-# OpenSSL's error codes X509_V_ERR_… for an unacceptable certificate.
+# OpenSSL's X509_V_ERR_* codes for certificates that fail verification.
 EXPIRED = 10
 NOT_YET = 9
 OTHER_NAME = 62
 OTHER_ADDRESS = 64
 PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
-# These errors mean that the peer closed the connection, as a proxy does while its server is away. Which of them is
-# raised depends on the version of Python.
+# Errors that mean the peer closed the connection, as a proxy does when its backend is down. Which one is raised depends
+# on the Python version.
 HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
 WAY_OUT = "turn off TLS on this machine too."
 
 
 def is_diagnosable(details: str) -> bool:
-    """Return whether `diagnose` may find the reason for a failed call. `details`: gRPC's message about it."""
+    """Return whether `diagnose` might explain a failed call, given gRPC's error message."""
     return NEVER_CONNECTED in details and any(word in details for word in DISAGREED)
 
 
 def diagnose(host: str, port: int, tls: Tls | None, expected: str = "", way_out: str = WAY_OUT) -> CloudError | None:
-    """Return the TLS problem between this machine and a server, or None if there is none or no server answers.
-
-    This can take seconds. `tls`: None if this machine uses plaintext. `expected`: the name in the server's certificate,
-    if it is not `host`. `way_out`: advice to the user if the server uses plaintext but this machine uses TLS.
+    """Return the TLS error between this machine and a server, or None if there isn't one or no server responds.
+    This can take several seconds. `tls` is None if this machine uses plaintext. `expected` is the name expected in the
+    server's certificate, if different from `host`. `way_out` is the advice to show if the server uses plaintext but
+    this machine uses TLS.
     """
     address = rpc.address(host, port)
     try:
@@ -66,15 +66,17 @@ def diagnose(host: str, port: int, tls: Tls | None, expected: str = "", way_out:
             return TlsExpected(address=address) if _speaks_tls(host, port) else None
         return _diagnose_tls(host, port, tls, expected or host.strip("[]"), way_out)
     except OSError:
-        # OSError includes the errors of the module `ssl`.
+        # This also catches errors from the `ssl` module.
         return None
 
 
 def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> CloudError | None:
-    """Make a TLS handshake, and return the error that explains its failure, or None if the server answers.
+    """Attempt a TLS handshake and return an error explaining why it failed, or None if the server responds.
 
-    `wanted`: the name that the server's certificate must contain. `way_out`: advice for the user if the server uses
-    plaintext. Raises: OSError if the server cannot be reached or hangs up during the handshake.
+    `wanted` is the name that the server's certificate must contain. `way_out` is the advice to show if the server uses
+    plaintext.
+
+    Raises: OSError if the server is unreachable or disconnects during the handshake.
     """
     address = rpc.address(host, port)
     try:
@@ -86,8 +88,8 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
             return CertificateElsewhere(address=address, names=_names_at(host, port), wanted=wanted)
         return CertificateUntrusted(address=address, reason=error.verify_message)
     except HUNG_UP:
-        # The server hung up during the handshake. That is not about our certificate, which TLS 1.3 refuses only
-        # afterwards.
+        # The server disconnected during the handshake. Our certificate isn't the cause, because in TLS 1.3 a client
+        # certificate is only rejected after the handshake.
         raise
     except ssl.SSLError as error:
         if error.reason in PLAINTEXT:
@@ -118,7 +120,7 @@ def _context(tls: Tls) -> ssl.SSLContext:
 
 
 def _speaks_tls(host: str, port: int) -> bool:
-    """Return whether the server answers a TLS handshake in TLS, even if it then refuses the handshake."""
+    """Return whether the server speaks TLS, even if it rejects the handshake."""
     try:
         with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")):
             return True
@@ -129,7 +131,7 @@ def _speaks_tls(host: str, port: int) -> bool:
 
 
 def _names_at(host: str, port: int) -> str:
-    """Return the names and IP addresses in the server's certificate, unverified, for an error message."""
+    """Return the hostnames and IP addresses in the server's unverified certificate, for an error message."""
     from cryptography import x509
 
     with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")) as connection:
@@ -164,7 +166,7 @@ def _connect(host: str, port: int) -> socket.socket:
 
 
 def _certificate_fault(tls: Tls) -> str:
-    """Return the probable fault of this machine's certificate. The server closes the connection without a reason."""
+    """Return the likely problem with this machine's certificate, since the server doesn't give a reason."""
     from cryptography import x509
 
     if not tls.certificate:

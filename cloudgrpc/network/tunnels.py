@@ -1,8 +1,9 @@
-"""Let a gateway connect to a node that accepts no connections, through streams that the node has opened.
+"""Reverse tunnels, which let a gateway reach a node that can't accept incoming connections.
 
-A tunnel carries the bytes of one TCP connection. The node always keeps one unused tunnel open. The gateway's ordinary
-channel connects to a loopback port, which joins it to that tunnel, and the node joins the other end to its own port. So
-TLS, certificates and calls are the same as without a tunnel.
+A tunnel is a stream opened by the node that carries a single TCP connection. The node always keeps one unused tunnel
+open. The gateway's regular channel connects to a loopback port, which forwards the connection into that tunnel, and the
+node forwards the other end to its own port. TLS, certificates and calls therefore work just as they do without a
+tunnel.
 """
 
 from __future__ import annotations
@@ -19,27 +20,28 @@ from cloudgrpc.network.accepting import accept
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    # This function returns None at the end of the stream.
+    # Returns None at the end of the stream.
     Receive = Callable[[], Awaitable[bytes | None]]
     Send = Callable[[bytes], Awaitable[None]]
-    # A node's folder is named by the node's ID and its instance ID, so that a second process with that node's ID gets
-    # no calls.
+    # A node's storage folder, identified by node ID and instance ID so that a second process with the same node ID
+    # doesn't receive requests.
     Folder = tuple[str, str]
 
 LOOPBACK = "127.0.0.1"
 PIECE_BYTES = 64 << 10
-# On loopback the system would buffer megabytes, and on a slow line a small call would wait behind them. It sizes the
-# other side's buffer by the segments.
+# On loopback, the OS would otherwise buffer megabytes, and on a slow connection a small request would be stuck behind
+# them. The OS sizes the other side's buffer based on the segment size.
 BUFFER_BYTES = 64 << 10
 SEGMENT_BYTES = 8 << 10
 
-# A connection waits this long for an unused tunnel.
+# How long a connection waits for an unused tunnel.
 WAIT_S = 4.0
 
-# The wait is longer if other traffic may fill the node's line. It stays below gRPC's limit for an attempt to connect.
+# A longer wait for when other traffic may be saturating the node's connection. It's kept below gRPC's timeout for a
+# connection attempt.
 BUSY_WAIT_S = 12.0
 
-# One node may have this many unused tunnels. It needs one for each name of this gateway that it knows.
+# The maximum number of unused tunnels per node. A node needs one for each address by which it knows this gateway.
 MAX_UNUSED = 8
 
 
@@ -48,16 +50,18 @@ def local_socket(family: int = socket.AF_INET) -> socket.socket:
     local = socket.socket(family)
     local.setblocking(False)
     local.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
-    # Not every system can limit the size of segments.
+    # Not every OS supports limiting the segment size.
     with contextlib.suppress(OSError, AttributeError):
         local.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, SEGMENT_BYTES)
     return local
 
 
 async def carry(local: socket.socket, receive: Receive, send: Send) -> None:
-    """Pass bytes between a connection and a tunnel until both directions or the tunnel have ended.
+    """Relay bytes between a socket and a tunnel until both directions are closed or the tunnel ends.
 
-    An empty message ends its direction, so that nothing on its way is lost. Raises: what `receive` and `send` raise.
+    An empty message closes one direction, so that no data in transit is lost.
+
+    Raises: whatever `receive` and `send` raise.
     """
     loop = asyncio.get_running_loop()
 
@@ -84,23 +88,23 @@ async def carry(local: socket.socket, receive: Receive, send: Send) -> None:
 
 @dataclass(frozen=True)
 class Origin:
-    """Where a tunnel comes from.
+    """The source of a tunnel.
 
-    `dialed`: this gateway's address as the node names it. `line_id`: changes when the node has given up all its earlier
-    tunnels to that address. The gateway cannot tell for a minute that they are dead.
+    `dialed` is the address that the node used to reach this gateway. `line_id` changes when the node has dropped all
+    its earlier tunnels to that address. Without it, the gateway would take a minute to notice that they're dead.
     """
 
     folder: Folder
     dialed: str = ""
     line_id: str = ""
-    # These are the address and the port of the tunnel's connection.
+    # The remote address and port of the tunnel's connection.
     peer: tuple[str, int] = ("", 0)
 
 
 @dataclass(eq=False)
 class _Tunnel:
     origin: Origin
-    # The connection to carry, or None if the tunnel is to end unused.
+    # The connection to relay, or None if the tunnel should close without being used.
     connection: asyncio.Future[socket.socket | None] = field(
         default_factory=lambda: asyncio.get_running_loop().create_future()
     )
@@ -118,7 +122,7 @@ class _Tunnel:
 
 
 class Tunnels:
-    """The gateway's ends of all tunnels."""
+    """The gateway side of all tunnels."""
 
     def __init__(self) -> None:
         self._open: list[_Tunnel] = []
@@ -131,7 +135,7 @@ class Tunnels:
         return any(one.origin.folder == folder for one in self._open)
 
     def place(self, folder: Folder) -> tuple[str, int]:
-        """Return the host and port that lead to this node. Call it within a running event loop."""
+        """Return the loopback host and port that forward to this node. Requires a running event loop."""
         if folder not in self._ports:
             listener = local_socket()
             listener.bind((LOOPBACK, 0))
@@ -142,17 +146,18 @@ class Tunnels:
         return LOOPBACK, self._ports[folder]
 
     def peers(self, place: tuple[str, int]) -> set[tuple[str, int]]:
-        """Return where the tunnels behind a `place` come from. Any thread may call it.
+        """Return the remote addresses of the tunnels behind a loopback address. Safe to call from any thread.
 
-        Their connections show a call's progress. The loopback port does not: it takes a megabyte at once.
+        The tunnels' connections show whether a call is making progress. The loopback port doesn't, because it accepts a
+        megabyte immediately.
         """
         origins = [one.origin for one in self._open.copy()]
         return {one.peer for one in origins if (LOOPBACK, self._ports.get(one.folder)) == place}
 
     async def serve(self, origin: Origin, receive: Receive, send: Send) -> None:
-        """Keep a node's tunnel until a connection has used it.
+        """Keep a node's tunnel open until a connection has finished using it.
 
-        An unused one ends after CONNECTION_S, so that the node presents its certificate again.
+        An unused tunnel is closed after `CONNECTION_S`, so that the node has to present its certificate again.
         """
         if self._is_stopping:
             return
@@ -173,7 +178,7 @@ class Tunnels:
                 local.close()
 
     def stop(self) -> None:
-        """End the unused tunnels, and accept no more. The server would wait for them when it stops."""
+        """Close unused tunnels and reject new ones, so that they don't delay the server's shutdown."""
         self._is_stopping = True
         for tunnel in self._open:
             if tunnel.is_unused:
@@ -185,10 +190,10 @@ class Tunnels:
         await asyncio.gather(*self._listening, return_exceptions=True)
 
     def _supersede(self, origin: Origin) -> None:
-        """End the tunnels that a new one from this origin replaces.
+        """Close the tunnels that a new tunnel from this origin replaces.
 
-        Among those from the same node to the same address, these are the unused one and all with an earlier `line_id`,
-        which the node has given up. If the node still has too many unused tunnels, its oldest ends, too.
+        Of the tunnels from the same node to the same address, close the unused one and any with an earlier `line_id`,
+        which the node has already dropped. If the node still has too many unused tunnels, also close the oldest.
         """
         for old in self._open:
             is_same_way = (old.origin.folder, old.origin.dialed) == (origin.folder, origin.dialed)
@@ -202,7 +207,7 @@ class Tunnels:
         return next((one for one in reversed(self._open) if one.origin.folder == folder and one.is_unused), None)
 
     async def _listen(self, folder: Folder, listener: socket.socket) -> None:
-        """Accept the gateway's own connections on a node's loopback port, and join each to a tunnel of that node."""
+        """Accept the gateway's connections on a node's loopback port, and attach each one to a tunnel."""
         async with asyncio.TaskGroup() as joining:
             while True:
                 local, _ = await accept(listener)
@@ -216,5 +221,5 @@ class Tunnels:
                 while not (tunnel := self._unused(folder)):
                     await self._arrived.wait()
                 tunnel.connection.set_result(local)
-                # From here on, `serve` carries the connection and closes it.
+                # From here on, `serve` is responsible for relaying and closing the connection.
                 closing.pop_all()

@@ -1,7 +1,8 @@
 """Encode and decode gRPC messages that contain file data, with fewer copies than the protobuf library makes.
 
-The result is valid protobuf. These messages have the file data in field 2, and only small other fields. The protobuf
-library copies the data three times, this module at most once. Encoding 4 MiB takes 0.14 ms instead of 0.62 ms.
+The output is valid protobuf. These messages have the file data in field 2, and all their other fields are small. The
+protobuf library copies the data three times, whereas this module copies it at most once. Encoding 4 MiB takes 0.14 ms
+instead of 0.62 ms.
 """
 
 from __future__ import annotations
@@ -13,12 +14,12 @@ if TYPE_CHECKING:
 
     Buffer = bytes | bytearray | memoryview
 
-# These are two of protobuf's wire types.
+# Protobuf wire types.
 _VARINT = 0
 _WITH_LENGTH = 2
 _DATA = 2 << 3 | _WITH_LENGTH
 
-# These bytes encode field 1, `success`, with the value true.
+# The encoding of field 1, `success`, set to true.
 _SUCCESS = b"\x08\x01"
 
 
@@ -47,9 +48,10 @@ def pack_data(data: Buffer) -> bytes:
 
 
 def split_data(message: bytes) -> tuple[memoryview, bytes]:
-    """Split an encoded message into a view of the file data in field 2 and the other fields, for protobuf to decode.
+    """Split an encoded message into a view of its file data (field 2) and the remaining encoded fields.
 
-    If the message is not encoded as this module does it, return no data and the whole message.
+    The remaining fields are left for protobuf to decode. If the message isn't encoded the way this module does it,
+    return empty data and the whole message.
     """
     at = 0
     while at < len(message):
@@ -87,9 +89,9 @@ def _varint(number: int) -> bytes:
 
 
 def read_varint(message: bytes, at: int) -> tuple[int, int]:
-    """Decode a number. Return it with the position after it.
+    """Decode a varint, and return its value and the offset just after it.
 
-    If the message ends within the number, the position is past the message's end.
+    If the varint is truncated, the returned offset is past the end of the message.
     """
     number = 0
     shift = 0

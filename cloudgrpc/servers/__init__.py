@@ -1,1 +1,1 @@
-"""The subcommands that run as servers, such as gateway and node: they create the components, start and stop them."""
+"""Subcommands that run servers, such as gateway and node. Each one creates, starts and stops its components."""

@@ -1,4 +1,4 @@
-"""Read from and write to a client's connection, and measure how long it has been of no use."""
+"""Read from and write to a client connection, and track how long it has been idle or too slow."""
 
 from __future__ import annotations
 
@@ -15,43 +15,47 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# At most this many received bytes may be unread. Then the client has to wait.
+# The limit on received but unread bytes. Beyond this, the client has to wait.
 AHEAD_BYTES = 256 << 10
 
-# Each wake-up costs as much as encrypting 100 KiB. So the kernel gathers a slow body.
+# Each wake-up costs as much as encrypting 100 KiB, so let the kernel accumulate this much of a slow request body first.
 GATHERED_BYTES = 256 << 10
 
-# This many bytes may have left the kernel already, and still wait for the end of their TLS record.
+# The number of bytes that may have left the kernel but still be waiting for the rest of their TLS record.
 TLS_RECORD_BYTES = 17 << 10
 
-# A client may read nothing of a response for this long. Transfers of files have their own limit.
+# How long a client may go without reading any of a response. File transfers have their own timeout.
 STALLED_S = 120.0
 
-# A transfer that is slower than this falls behind.
+# The minimum speed. A slower transfer accumulates wasted time.
 MIN_BYTES_PER_S = 1000
 
-# A large write may take this long to reach a phone, and nothing shows progress meanwhile.
+# How long a large write may take to reach a phone, with no visible progress in the meantime.
 SENDING_S = 30.0
 
-# Time in which the client waits for the server counts only with this weight.
+# The weight given to time that the client spends waiting for the server.
 WORKING_WEIGHT = 0.05
 
-# This reads the count of acknowledged bytes from Linux's `tcp_info`.
+# The position of the acknowledged byte count in Linux's `tcp_info`.
 BYTES_ACKED = struct.Struct("120xQ")
 
 
 class ClientSocket(asyncio.Protocol):
-    """`endpoints`: the scheme and both addresses, as ASGI names them. `gather_s`: the longest wait for more bytes."""
+    """A client's connection.
+
+    `endpoints` contains the scheme and both addresses, under their ASGI keys. `gather_s` is the maximum time to wait
+    for more bytes to accumulate.
+    """
 
     def __init__(self, endpoints: dict[str, Any], gather_s: float) -> None:
         self.endpoints = endpoints
         self._gather_s = gather_s
-        # A connection is idle while no request is being answered.
+        # True while no request is being handled.
         self.is_idle = True
         self._transport: Any = None
         self._socket: Any = None
         self._received = deque[bytes]()
-        # Reading continues at this offset in the first of the received pieces.
+        # The read position within the first received buffer.
         self._offset = 0
         self._ahead_bytes = 0
         self._readable = asyncio.Event()
@@ -64,13 +68,13 @@ class ClientSocket(asyncio.Protocol):
         self._responding: asyncio.Task[Any] | None = None
 
     def wasted_s(self, now: float) -> float:
-        """Return for how long the connection has been idle or too slow. Negative while a large write is under way."""
+        """Return how long the connection has been idle or too slow. Negative during a large write."""
         awaits_client = self.is_idle or self._is_reading or not self._writable.is_set()
         return (now - self._useful_until) * (1 if awaits_client else WORKING_WEIGHT)
 
     @contextmanager
     def idle(self) -> Iterator[None]:
-        """Mark a time in which the client's bytes do not count as progress."""
+        """Mark the connection as idle for this block, so that the client's bytes don't count as progress."""
         self.is_idle = True
         self._useful_until = clock.monotonic()
         yield
@@ -78,9 +82,11 @@ class ClientSocket(asyncio.Protocol):
         self._useful_until = clock.monotonic()
 
     async def read(self, max_bytes: int, coming_bytes: int = 0) -> bytes:
-        """Return the next bytes. Raises: ConnectionError after the last.
+        """Return the next bytes from the client.
 
-        `coming_bytes`: how many the client will send without waiting for an answer.
+        `coming_bytes` is how many bytes the client will send without waiting for a response.
+
+        Raises: ConnectionError at the end of the stream.
         """
         while not self._received:
             if self._lost.is_set():
@@ -100,7 +106,7 @@ class ClientSocket(asyncio.Protocol):
         return data
 
     def unread(self, data: bytes) -> None:
-        """Put back the end of what was read last."""
+        """Push back the end of the most recent read, so that it's read again."""
         if self._offset >= len(data):
             self._offset -= len(data)
         else:
@@ -114,25 +120,28 @@ class ClientSocket(asyncio.Protocol):
             self._progress(len(data), SENDING_S)
 
     async def drain(self) -> None:
-        """Wait until the client can take more. Raises: CancelledError if it has left or takes nothing."""
+        """Wait until the client can accept more data.
+
+        Raises: CancelledError if the client has disconnected or stopped reading.
+        """
         await self._wait_while_delivering(self._writable)
         if self._transport.is_closing():
             raise asyncio.CancelledError
 
     def delivered_bytes(self) -> int:
-        """Return how much the client has acknowledged, or 0 if the system does not tell.
+        """Return how many bytes the client has acknowledged, or 0 if the OS doesn't report it.
 
-        The buffers of TLS and the kernel hold megabytes, so a slow client makes progress long before a write returns.
+        TLS and the kernel buffer megabytes, so a slow client makes progress long before a write returns.
         """
         if sys.platform == "linux" and not self._lost.is_set():
-            # The socket may have been closed a moment ago.
+            # The socket may have just been closed.
             with suppress(OSError, ValueError, struct.error):
                 info = self._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, BYTES_ACKED.size)
                 return int(BYTES_ACKED.unpack(info)[0])
         return 0
 
     async def finish(self) -> None:
-        """Close the connection, and wait until what was written has left."""
+        """Close the connection, and wait until all buffered data has been sent."""
         self.close()
         await self._wait_while_delivering(self._lost)
 
@@ -143,7 +152,7 @@ class ClientSocket(asyncio.Protocol):
         await self._lost.wait()
 
     def close(self) -> None:
-        """End the connection after what was written."""
+        """Close the connection once all buffered data has been sent."""
         if not self._transport.is_closing():
             self._transport.close()
 
@@ -173,9 +182,9 @@ class ClientSocket(asyncio.Protocol):
         self._writable.set()
 
     async def _wait_readable(self, min_bytes: int) -> None:
-        """Wait for data. For a large `min_bytes`, Linux first gathers this many, which saves wake-ups (SO_RCVLOWAT).
+        """Wait for data. On Linux, let a large `min_bytes` accumulate first to save wake-ups (SO_RCVLOWAT).
 
-        After `gather_s`, a single byte is enough again, so that a slow sender is not taken for a silent one.
+        After `gather_s`, the threshold drops back to one byte, so that a slow sender isn't mistaken for a silent one.
         """
         if min_bytes <= TLS_RECORD_BYTES or sys.platform != "linux":
             await self._readable.wait()
@@ -190,12 +199,12 @@ class ClientSocket(asyncio.Protocol):
 
     def _wake_at(self, min_bytes: int) -> None:
         if not self._transport.is_closing():
-            # The socket may have been closed a moment ago.
+            # The socket may have just been closed.
             with suppress(OSError, ValueError):
                 self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, min_bytes)
 
     async def _wait_while_delivering(self, event: asyncio.Event) -> None:
-        """Wait for an event, and end the connection if the client receives nothing meanwhile."""
+        """Wait for an event, aborting the connection if the client stops receiving data."""
         while not event.is_set():
             before = self.delivered_bytes()
             try:
@@ -207,13 +216,13 @@ class ClientSocket(asyncio.Protocol):
                     raise asyncio.CancelledError from None
 
     def _count_ahead(self, change_bytes: int) -> None:
-        """Adjust the count of received but unread bytes, and pause reading while it exceeds AHEAD_BYTES."""
+        """Update the count of unread bytes, and pause reading while it exceeds `AHEAD_BYTES`."""
         was_full = self._ahead_bytes > AHEAD_BYTES
         self._ahead_bytes += change_bytes
         if was_full != (self._ahead_bytes > AHEAD_BYTES) and not self._transport.is_closing():
             (self._transport.resume_reading if was_full else self._transport.pause_reading)()
 
     def _progress(self, moved_bytes: int, ahead_s: float) -> None:
-        """Credit the connection with the time that these bytes take at the minimum speed, up to `ahead_s` from now."""
+        """Credit the connection with the time these bytes take at the minimum speed, up to `ahead_s` from now."""
         if not self.is_idle:
             self._useful_until = min(self._useful_until + moved_bytes / MIN_BYTES_PER_S, clock.monotonic() + ahead_s)

@@ -15,19 +15,21 @@ if TYPE_CHECKING:
 
 LOCK_FILE = "gateway.lock"
 
-# This file exists while `upgrade` may still put the database back, so nothing else may change meanwhile.
+# A marker file that exists while `upgrade` might still roll the database back. Nothing else may change during that
+# time.
 ON_TRIAL = "on-trial"
 
-# `upgrade` keeps its copies of the database in this folder. It lies in the services' working folder, not in this one.
+# The folder where `upgrade` keeps its database backups. It's in the services' working directory, not the data folder.
 UPGRADE_BACKUPS = "before-upgrade"
 
 
 @contextlib.contextmanager
 def held(folder: Path, *, is_shared: bool = False) -> Iterator[None]:
-    """Hold a lock on the data folder. Create the folder if it does not exist.
+    """Hold a lock on the data folder, creating the folder if necessary.
 
-    Two gateways on one SQLite file would both run maintenance. Commands that copy or empty the file take the lock, too.
-    `is_shared`: with the other gateways of this machine, which use PostgreSQL.
+    Without the lock, two gateways using the same SQLite file would both run maintenance. Commands that copy or empty
+    the database also take the lock. `is_shared` shares the lock with the other gateways on this machine, which use
+    PostgreSQL.
 
     Raises: FolderInUse, LocalFile.
     """
@@ -45,14 +47,17 @@ def held(folder: Path, *, is_shared: bool = False) -> Iterator[None]:
 
 
 def check_database(path: Path, without: str) -> None:
-    """Check that the SQLite file exists. `without`: the reason to report if it does not. Raises: LocalFile."""
+    """Check that the SQLite file exists, and report `without` as the reason if it doesn't.
+
+    Raises: LocalFile.
+    """
     try:
-        # `is_file` is avoided, because it hides every error since Python 3.14.
+        # Avoid `is_file`, which suppresses all errors as of Python 3.14.
         is_there = stat.S_ISREG(path.stat().st_mode)
     except (FileNotFoundError, NotADirectoryError):
         is_there = False
     except OSError as error:
-        # For example, the folder may belong to another account.
+        # For example, the folder may be owned by another user.
         raise LocalFile(path=path, reason=error.strerror or error) from error
     if not is_there:
         raise LocalFile(path=path, reason=without)

@@ -1,4 +1,4 @@
-"""Pass the requests of one HTTP connection to an ASGI app. h11 parses and writes every byte of the protocol."""
+"""Pass an HTTP connection's requests to an ASGI app. All protocol parsing and serialisation is done by h11."""
 
 from __future__ import annotations
 
@@ -24,38 +24,44 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# These limits apply to the head of a request, and also to its trailers.
+# Limits for a request's head, and also for its trailers.
 HEAD_BYTES = 32 << 10
 HEAD_LINES = 200
 
-# The head of the next request must arrive within this time.
+# The timeout for receiving the head of the next request.
 HEADERS_S = 15.0
 
-# A connection with unread bytes waits this long before it ends. Closing it resets it, which could lose the response.
+# How long to wait before closing a connection that has unread bytes. Closing it causes a reset, which could lose the
+# response.
 LINGER_S = 1.0
 
-# h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
+# h11 parses all headers or trailers in one go, so feed it small reads wherever it might find too many of them.
 SMALL_STEP_BYTES = 2 << 10
 LARGE_STEP_BYTES = 128 << 10
 STEP_LINES = 5000
 
-# After this many events other connections may run, because a body may consist of chunks of one byte.
+# Yield to other connections after this many events, because a body may consist of one-byte chunks.
 EVENTS_PER_TURN = 64
 
-# Tiny chunks cost much time for little traffic. So an unwanted body is skipped only while its pieces are larger.
+# Tiny chunks take a lot of time to process for very little traffic, so only keep discarding an unwanted body while its
+# pieces are large enough.
 SKIPPED_PIECES = 256
 PIECE_COST_BYTES = 256
 
-# If Android's app has more than this left to send of a refused body, the connection is cut. The app would send all of
-# the body at each attempt, and it retries after a reset.
+# Drop the connection if the Android app has more than this left to send of a rejected body. Otherwise the app would
+# send the whole body on every attempt, and it does retry after a reset.
 PHONE_SKIPPED_BYTES = 64 << 10
 
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
 
 async def serve(app: ASGIApp, client: ClientSocket) -> None:
-    """Answer requests until the connection cannot be used again. Raises: ConnectionError if the client leaves."""
-    # A task for each request keeps its context variables from the next one, which may be another person's.
+    """Serve requests until the connection can't be reused.
+
+    Raises: ConnectionError if the client disconnects.
+    """
+    # Run each request in its own task, so that its context variables don't leak into the next request, which may come
+    # from a different user.
     while await asyncio.create_task(_Exchange(client).run(app)):
         await client.drain()
 
@@ -68,17 +74,17 @@ def _date_header(second: int) -> tuple[bytes, bytes]:
 class _Exchange:
     """One request and its response.
 
-    A response that has begun stops when its client leaves. If it fails, the connection is cut, because only that tells
-    the client that the response is incomplete.
+    Once a response has started, it's cancelled if the client disconnects. If it fails, the connection is aborted,
+    because that's the only way to tell the client that the response is incomplete.
     """
 
     def __init__(self, client: ClientSocket) -> None:
         self._client = client
         self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES - 1)
         self._step_bytes = SMALL_STEP_BYTES
-        # If the request states its length, all the bytes that follow its head are content.
+        # Whether the request's length is known, in which case all the bytes after its head are content.
         self._has_length = False
-        # This many bytes of that content are still to come.
+        # The number of content bytes still to be received.
         self._coming_bytes = 0
         self._events = 0
         self._method = ""
@@ -86,11 +92,11 @@ class _Exchange:
         self._agent = ""
         self._has_condition = False
         self._is_cut = False
-        # The head of the response waits here, so that it shares a packet with a body that follows at once.
+        # The response head, buffered so that it can share a packet with a body that follows immediately.
         self._unsent = b""
 
     async def run(self, app: ASGIApp) -> bool:
-        """Return whether another request may follow."""
+        """Handle one request, and return whether the connection can be reused."""
         try:
             with self._client.idle():
                 async with asyncio.timeout(HEADERS_S):
@@ -102,13 +108,13 @@ class _Exchange:
             self._refuse(HTTPStatus.BAD_REQUEST)
             return False
         except TimeoutError:
-            # The connection is not aborted, because the end of the last response may still wait to be sent.
+            # Don't abort the connection, because the end of the previous response may still be waiting to be sent.
             return False
         self._client.unread(self._http.trailing_data[0])
         return self._http.our_state is self._http.their_state is h11.DONE
 
     async def _request(self) -> Any:
-        """Return the head of the request. Some clients send an empty line after the last body: RFC 9112, 2.2."""
+        """Read the request head, skipping empty lines that some clients send after a body (RFC 9112, 2.2)."""
         for _ in range(HEAD_LINES):
             if start := (await self._client.read(SMALL_STEP_BYTES)).lstrip(b"\r\n"):
                 self._http.receive_data(start)
@@ -116,14 +122,14 @@ class _Exchange:
         raise h11.RemoteProtocolError("too many empty lines")
 
     async def _skip_body(self) -> None:
-        """Read what the app has left, because many clients read no response before they have sent everything."""
+        """Discard the unread request body, since many clients won't read a response until they've sent it all."""
         if self._http.their_state is h11.SEND_BODY and self._has_length and not self._coming_bytes:
-            # No byte is missing, so h11 reports the end of the request at once.
+            # The whole body has been received, so h11 reports the end of the request immediately.
             self._http.next_event()
         if self._http.their_state is not h11.SEND_BODY:
             return
-        # Each piece costs PIECE_COST_BYTES and earns its length. So skipping stops early only for a body in tiny
-        # chunks.
+        # Each piece costs `PIECE_COST_BYTES` of credit and earns back its length, so the loop only stops early for a
+        # body sent in tiny chunks.
         credit_bytes = SKIPPED_PIECES * PIECE_COST_BYTES
         with self._client.idle():
             async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
@@ -133,7 +139,10 @@ class _Exchange:
                     credit_bytes += (len(event.data) if isinstance(event, h11.Data) else 0) - PIECE_COST_BYTES
 
     def _scope(self, request: h11.Request) -> Scope:
-        """Describe a request for the app. Raises: RemoteProtocolError."""
+        """Build the ASGI scope for a request.
+
+        Raises: RemoteProtocolError.
+        """
         headers = list(request.headers)
         target = request.target
         named = dict(headers)
@@ -162,14 +171,14 @@ class _Exchange:
             "raw_path": path,
             "query_string": query,
             "headers": headers,
-            # The payment sandbox simulates lost answers with this function.
+            # The payment sandbox uses this to simulate lost responses.
             "cloudgrpc.abort": self._client.abort,
             "cloudgrpc.delivered_bytes": self._client.delivered_bytes,
             **self._client.endpoints,
         }
 
     async def _respond(self, app: ASGIApp, scope: Scope) -> None:
-        """Run the app for one request. If it leaves the response unfinished, answer 500 or cut the connection."""
+        """Run the app for one request. If it doesn't finish the response, send a 500 or abort the connection."""
         try:
             await app(scope, self._receive, self._send)
         except Exception as error:
@@ -177,11 +186,11 @@ class _Exchange:
                 log.exception("an HTTP request failed")
         finally:
             self._client.cancel_when_lost(None)
-            # This does nothing after a complete response.
+            # This does nothing if the response is complete.
             self._refuse(HTTPStatus.INTERNAL_SERVER_ERROR)
 
     def _refuse(self, status: HTTPStatus) -> None:
-        """Answer with an error, or cut a response that has begun. Leave a complete response alone."""
+        """Send an error, or abort the connection if a response is in progress. Do nothing if it's complete."""
         if self._http.our_state in {h11.IDLE, h11.SEND_RESPONSE}:
             self._begin(status, [(b"connection", b"close"), (b"content-length", b"0")])
             self._write(h11.EndOfMessage())
@@ -189,7 +198,10 @@ class _Exchange:
             self._client.abort()
 
     async def _next_event(self) -> Any:
-        """Return the next part of the request. Raises: RemoteProtocolError, ConnectionError."""
+        """Return the request's next h11 event.
+
+        Raises: RemoteProtocolError, ConnectionError.
+        """
         self._events += 1
         if not self._events % EVENTS_PER_TURN:
             await asyncio.sleep(0)
@@ -200,8 +212,8 @@ class _Exchange:
             data = await self._client.read(self._step_bytes, self._coming_bytes)
             step_lines = 0 if self._has_length else data.count(b"\n")
             if step_lines > STEP_LINES:
-                # This many lines could be trailers, which h11 would parse in one go.
-                # The bytes are read again in smaller steps.
+                # These lines could all be trailers, which h11 would parse in one go, so reread the bytes in smaller
+                # steps.
                 self._client.unread(data)
                 self._step_bytes = STEP_LINES
             else:
@@ -212,7 +224,7 @@ class _Exchange:
         return event
 
     async def _receive(self) -> Message:
-        """Return the next piece of the body, as ASGI's `receive`. After the body, wait until the client disconnects."""
+        """Return the next piece of the body (ASGI's `receive`). After the body, wait for a disconnect."""
         if self._http.they_are_waiting_for_100_continue:
             self._write(h11.InformationalResponse(status_code=100, headers=[], reason=b"Continue"))
         try:
@@ -229,13 +241,13 @@ class _Exchange:
         return {"type": "http.disconnect"}
 
     async def _send(self, message: Message) -> None:
-        """Send a part of the response, and wait until the client can take a further one."""
+        """Send part of the response, and wait until the client can accept more."""
         if self._http.their_state is h11.ERROR:
-            # `_receive` has already answered this broken request.
+            # `_receive` has already responded to this malformed request.
             raise asyncio.CancelledError
         if message["type"] == "http.response.start":
             self._begin(message["status"], list(message.get("headers", ())))
-            # The head is sent in the next turn of the event loop, unless a body takes it along before.
+            # Send the head on the next event loop iteration, unless it has gone out with the body by then.
             asyncio.get_running_loop().call_soon(self._write)
             self._client.cancel_when_lost(asyncio.current_task())
             return
@@ -249,12 +261,12 @@ class _Exchange:
             self._write(*events, h11.EndOfMessage())
 
     def _begin(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
-        """Begin a response. Every refusal passes here, be it of a route, a limit or this server."""
+        """Start a response. Every rejection passes through here, whether from a route, a limit or this server."""
         if status >= HTTPStatus.BAD_REQUEST:
-            # Android's app gives a photo up after most failures, so it gets a status after which it retries.
+            # The Android app gives up on a photo after most failures, so send a status that makes it retry.
             status = phones.status_for(self._agent, self._method, self._path, status, has_condition=self._has_condition)
             self._is_cut = self._coming_bytes > PHONE_SKIPPED_BYTES and phones.phone_of(self._agent) == phones.ANDROID
-        # The rest of the request's body may never come, so the connection cannot be reused (RFC 9110, 10.1.1).
+        # The rest of the request body may never arrive, so the connection can't be reused (RFC 9110, 10.1.1).
         if self._is_cut or self._http.they_are_waiting_for_100_continue:
             headers.append((b"connection", b"close"))
         headers.append(_date_header(int(time.time())))

@@ -1,4 +1,4 @@
-"""Accept HTTP connections in the event loop that also serves gRPC, and decide which yields when the port is full."""
+"""Accept HTTP connections on the event loop that also serves gRPC, and evict connections when at capacity."""
 
 from __future__ import annotations
 
@@ -37,37 +37,39 @@ BACKLOG = 1024
 
 STOP_S = 1.0
 
-# This is shorter than the silence after which a sender of tus must make way for another.
+# Shorter than the idle time after which a tus client has to make way for another.
 GATHER_S = 2.0
 
-# This many connections are accepted in a row. Accepting one in each round of a busy event loop would leave the others
-# waiting in the backlog.
+# The number of connections to accept in a row. Accepting only one per iteration of a busy event loop would leave the
+# rest waiting in the backlog.
 ACCEPTS_AT_ONCE = 64
 
-# This timeout is long, because it includes sending the end of a response. `ClientSocket.finish` ends a stalled one
+# A long timeout, because it includes sending the end of a response. `ClientSocket.finish` aborts a stalled connection
 # sooner.
 TLS_CLOSING_S = 3600.0
 
-# Each connection counts as wasting at least this time. So if all are busy, the number of connections of each address
-# decides.
+# The minimum wasted time attributed to a connection. If all connections are busy, eviction then depends on the number
+# of connections per address.
 MIN_WASTED_S = 0.01
 
 
 @dataclass(frozen=True)
 class _Connection:
     client: ClientSocket
-    # This is the address as limits count it, which for IPv6 is a network.
+    # The client's address as used for limits. For IPv6, this is a network.
     address: str
 
 
 class HttpListener:
     """An HTTP server for an ASGI app.
 
-    No address has a limit of its own, because thousands of people may share it. Instead, a new connection to a full
-    port ends the one that has wasted most time, weighted by how many connections its address has.
+    There's no per-address connection limit, because thousands of users may share an address. Instead, when the server
+    is at capacity, a new connection evicts the one that has wasted the most time, weighted by the number of connections
+    from its address.
 
-    `port`: 0 for any free port. `flag`: the command-line option that an error about the port names. `tls` returns the
-    certificate for each new connection; None for plain HTTP. `silence_s`: after which the app gives a sender up.
+    Pass 0 as `port` to use any free port. `flag` is the command-line option to mention in errors about the port. `tls`
+    returns the certificate for each new connection, or is None for plain HTTP. `silence_s` is how long the app waits
+    before giving up on a silent sender.
     """
 
     def __init__(
@@ -90,7 +92,7 @@ class HttpListener:
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
         self._connections: dict[asyncio.Task[None], _Connection] = {}
         self._by_address = Counter[str]()
-        # This includes the tasks of ended connections whose requests still run.
+        # Includes the tasks of closed connections whose requests are still running.
         self._tasks: set[asyncio.Task[None]] = set()
         self._accepting: asyncio.Task[None] | None = None
 
@@ -112,7 +114,8 @@ class HttpListener:
         if self._accepting is None:
             return
         self._accepting.cancel()
-        # Meanwhile the newest tasks take their sockets over. A task that is cancelled before its start closes nothing.
+        # This also gives the newest tasks time to take ownership of their sockets. A task that's cancelled before it
+        # starts wouldn't close its socket.
         await asyncio.wait([self._accepting])
         deadline = clock.monotonic() + STOP_S
         while self._tasks and clock.monotonic() < deadline:
@@ -130,7 +133,7 @@ class HttpListener:
         try:
             return socket.create_server((host, self._port), family=family, backlog=BACKLOG)
         except OSError as error:
-            # Another program has taken the port since `check_port`.
+            # Another program took the port after `check_port` ran.
             if error.errno == errno.EADDRINUSE:
                 raise PortInUse(port=self._port, host=self._host, flag=self._flag) from error
             raise
@@ -151,7 +154,7 @@ class HttpListener:
             task.add_done_callback(self._tasks.discard)
             task.add_done_callback(self._forget)
             if len(self._connections) >= self._max_connections or not count % ACCEPTS_AT_ONCE:
-                # This lets the new tasks take their sockets over, before one of them can be evicted.
+                # Let the new tasks take ownership of their sockets before any of them can be evicted.
                 await asyncio.sleep(0)
 
     def _evict(self) -> None:
@@ -165,7 +168,7 @@ class HttpListener:
         client = self._connections[task].client
         self._forget(task)
         client.abort()
-        # A running request is not cancelled. It ends as if its client had left.
+        # Don't cancel a running request. It ends as if its client had disconnected.
         if client.is_idle:
             task.cancel()
 
@@ -179,7 +182,7 @@ class HttpListener:
         timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": TLS_CLOSING_S}
         tls: Any = {"ssl": self._context, **timeouts} if self._context else {}
         try:
-            # An error means that the client has left, is too late, or has failed its handshake.
+            # An error here means that the client disconnected, timed out or failed the handshake.
             with suppress(OSError):
                 accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)

@@ -1,4 +1,4 @@
-"""Run the event loop of a server process until a signal or the end of its parent process stops it."""
+"""Run a server process's event loop until it receives a signal or its parent process exits."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LAST_CALLS_S = 0.2
 
 
 def run_async(main: Coroutine[Any, Any, None]) -> None:
-    """Run a coroutine on uvloop, if it is installed: it allows 40-55 % more unary gRPC calls a second."""
+    """Run a coroutine, using uvloop if it's installed: it handles 40-55% more unary gRPC calls per second."""
     allow_many_files()
     try:
         import uvloop
@@ -33,34 +33,35 @@ def run_async(main: Coroutine[Any, Any, None]) -> None:
 
 
 def _is_news(record: logging.LogRecord) -> bool:
-    """Return False for gRPC's report that it could not send to a caller, who has just left."""
+    """Filter out gRPC's errors about failing to send to a client that has just disconnected."""
     return not (record.name.startswith("grpc.") and isinstance(record.exc_info and record.exc_info[1], InternalError))
 
 
 async def _quietly(main: Coroutine[Any, Any, None]) -> None:
-    """Keep gRPC's tracebacks about callers that have left out of the log."""
+    """Run `main`, keeping gRPC's tracebacks about disconnected clients out of the log."""
     with contextlib.ExitStack() as filters:
         for handler in logging.getLogger().handlers:
             handler.addFilter(_is_news)
             filters.callback(handler.removeFilter, _is_news)
         await main
-        # A stopping server does not wait for abandoned calls, and gRPC logs one that is cancelled just as it ends.
+        # On shutdown the server doesn't wait for abandoned calls, and gRPC logs any that is cancelled just as it
+        # finishes.
         if left := asyncio.all_tasks() - {asyncio.current_task()}:
             await asyncio.wait(left, timeout=LAST_CALLS_S)
 
 
 def allow_many_files() -> None:
-    """Raise the limit on open files, which most systems set to 1,024 unless a program asks for more."""
+    """Raise the open file limit, which defaults to 1,024 on most systems."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = OPEN_FILES if hard == resource.RLIM_INFINITY else min(OPEN_FILES, hard)
     if 0 <= soft < wanted:
-        # macOS has a further limit, and may refuse this one.
+        # macOS has an additional limit, and may reject this value.
         with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 def stop_event() -> asyncio.Event:
-    """Return an event that SIGINT and SIGTERM set. Call this function within the running event loop."""
+    """Return an event that is set on SIGINT or SIGTERM. Must be called from the running event loop."""
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -69,9 +70,9 @@ def stop_event() -> asyncio.Event:
 
 
 async def parent_gone(stop: asyncio.Event) -> None:
-    """Set `stop` when the parent process ends, even if it was killed.
+    """Set `stop` when the parent process exits, even if it was killed.
 
-    The parent holds the other end of this process's standard input, which closes when the parent ends.
+    The parent holds the other end of this process's standard input, which closes when the parent exits.
     """
     loop = asyncio.get_running_loop()
 
@@ -79,19 +80,19 @@ async def parent_gone(stop: asyncio.Event) -> None:
         with contextlib.suppress(OSError):
             while os.read(sys.stdin.fileno(), 4096):
                 pass
-        # The event loop may have ended already.
+        # The event loop may already be closed.
         with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(stop.set)
 
-    # A daemon thread, because nothing can interrupt its read. At exit, asyncio would wait for a thread of its own pool.
+    # Use a daemon thread, because the read can't be interrupted and asyncio waits for its own pool's threads at exit.
     threading.Thread(target=watch, name="parent", daemon=True).start()
     await stop.wait()
 
 
 async def until_stopped(stop: asyncio.Event, *work: Coroutine[Any, Any, None]) -> None:
-    """Run all coroutines until `stop` is set or one of them ends, then cancel the others.
+    """Run the coroutines until `stop` is set or one of them finishes, then cancel the rest.
 
-    Raises: what a coroutine raises.
+    Raises: any exception that a coroutine raises.
     """
     tasks = [asyncio.create_task(one) for one in (stop.wait(), *work)]
     try:

@@ -1,4 +1,4 @@
-"""Renew certificates while a server runs. The gateway asks its own authority, and a node asks the gateway."""
+"""Renew certificates while a server is running. The gateway uses its own CA, and nodes ask the gateway."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The checks are frequent, because a change of authority makes renewal due at once.
+# Check frequently, because a change of CA makes renewal due immediately.
 LOOK_S = 2.0
 
 LONGEST_WAIT_S = 60.0
@@ -32,7 +32,7 @@ CALL_S = 20.0
 
 
 async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[], float] = time.time) -> None:
-    """Renew a certificate whenever renewal is due, until cancelled. Retry a failed renewal."""
+    """Renew a certificate whenever it's due, until cancelled. Failed renewals are retried."""
     while True:
         await asyncio.sleep(_pause_s(LOOK_S, credentials.expires_at - clock()))
         await renew_if_due(credentials, renew, clock)
@@ -45,7 +45,10 @@ async def renew_if_due(
     *,
     final: tuple[type[CloudError], ...] = (),
 ) -> None:
-    """Renew a certificate that is due or invalid. Retry with exponential backoff, but raise the errors in `final`."""
+    """Renew the certificate if it's due or invalid.
+
+    Errors are retried with exponential backoff, except for those in `final`, which are raised.
+    """
     wait_s = LOOK_S
     logged = ""
     while credentials.is_due(clock()) or not credentials.is_valid(clock()):
@@ -54,7 +57,7 @@ async def renew_if_due(
         except final:
             raise
         except Exception as error:
-            # Any cause, such as a full disk, may be gone at the next attempt.
+            # Any failure, such as a full disk, may have cleared up by the next attempt.
             if str(error) != logged:
                 until = time.strftime("%Y-%m-%d %H:%M", time.localtime(credentials.expires_at))
                 log.warning(
@@ -73,14 +76,14 @@ async def renew_if_due(
 
 
 def _pause_s(wait_s: float, left_s: float) -> float:
-    """Shorten a pause as the expiry comes near, so that several more attempts fit before it."""
+    """Shorten the delay as expiry approaches, to leave time for several more attempts."""
     return min(wait_s, max(0.2, left_s / 10)) if left_s > 0 else wait_s
 
 
 def by_authority(authority: Authority | None, credentials: Credentials) -> Renew:
-    """Return the function that renews the gateway's certificate.
+    """Return a function that renews the gateway's certificate.
 
-    `authority`: None if it is on another machine. The returned function then raises AuthorityMissing.
+    `authority` is None if the CA is on another machine, in which case the function raises AuthorityMissing.
     """
 
     async def renew() -> None:
@@ -92,9 +95,10 @@ def by_authority(authority: Authority | None, credentials: Credentials) -> Renew
 
 
 def by_gateway(credentials: Credentials, gateways: Callable[[], str], secret: AnySecret, rejoin: Renew) -> Renew:
-    """Return the function that renews a node's certificate. `gateways` returns their addresses for nodes.
+    """Return a function that renews a node's certificate.
 
-    `rejoin` replaces a certificate with which the node can no longer connect.
+    `gateways` returns the gateways' cluster addresses. `rejoin` replaces a certificate that the node can no longer
+    connect with.
     """
 
     async def renew() -> None:

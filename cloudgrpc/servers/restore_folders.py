@@ -1,8 +1,9 @@
-"""Give each trial of a restore a temporary folder, and remove the folders that killed trials have left.
+"""Give each test restore a temporary folder, and clean up folders left by test restores that were killed.
 
-Such a folder holds a whole database. It lies in the data folder, because the system's temporary folder is often small
-and in memory. Each running trial holds a shared lock, so whoever gets the exclusive lock knows that all folders are
-leftovers. The data folder itself is locked, because a lock file would belong to root after a trial with sudo.
+Each folder contains an entire database. It's created in the data folder, because the system's temporary folder is often
+small and in memory. Every running test restore holds a shared lock, so a process that gets the exclusive lock knows
+that all the folders are leftovers. The lock is on the data folder itself, because a lock file would be owned by root
+after a run with sudo.
 """
 
 from __future__ import annotations
@@ -26,20 +27,20 @@ PREFIX = "restore-trial-"
 
 @contextmanager
 def scratch_folder(data_folder: Path) -> Iterator[Path]:
-    """Remove leftovers, yield a new folder for one trial, and remove that afterwards. Raises: OSError."""
+    """Remove leftovers, then yield a temporary folder for one test restore. Raises: OSError."""
     remove_leftovers(data_folder)
     with _locked(data_folder, fcntl.LOCK_SH), tempfile.TemporaryDirectory(prefix=PREFIX, dir=data_folder) as folder:
         yield Path(folder)
 
 
 def remove_leftovers(data_folder: Path) -> None:
-    """Remove the folders of killed trials, unless a trial is running. A failure is only logged."""
+    """Remove folders left by killed test restores, unless one is running. Failures are only logged."""
     for folder in data_folder.glob(f"{PREFIX}*"):
         try:
             with _locked(data_folder, fcntl.LOCK_EX | fcntl.LOCK_NB):
                 shutil.rmtree(folder)
         except (BlockingIOError, FileNotFoundError):
-            # A trial is running, or another process has removed the folder.
+            # A test restore is running, or another process has already removed the folder.
             continue
         except OSError as error:
             log.warning("an interrupted test restore left %s behind; delete it manually: %s", folder, error)

@@ -1,8 +1,8 @@
 """Report failed TLS handshakes, which gRPC's C core only writes to standard error.
 
-cli.py sets GRPC_TRACE=handshaker before gRPC is imported. gRPC then writes the peer's address and the reason of each
-failed handshake. This module removes those lines from standard error, and reports them in plain words. It passes all
-other lines on. Python's own output to standard error, such as the log, bypasses this module.
+cli.py sets GRPC_TRACE=handshaker before gRPC is imported, so gRPC prints the peer's address and the reason for each
+failed handshake. This module filters those lines out of standard error and reports them in plain language. All other
+lines are passed through. Python's own output to standard error, such as logging, bypasses this module.
 """
 
 from __future__ import annotations
@@ -29,25 +29,25 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 TRACE = "handshaker"
-# Stands for the method name in events about refused calls, because a failed handshake has none.
+# Placeholder for the method name in rejected-call events, since a failed handshake has no method.
 METHOD = "TLS handshake"
 
-# Two reports of the same failure are at least this far apart.
+# Minimum time between reports of the same failure.
 QUIET_S = 60.0
 
 MAX_REPORTED = 10_000
 BEGINNING = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ (?P<file>[\w.]+):\d+\] ")
-# Matches a message, of several lines, about a client that failed the handshake with this server. It does not match
-# failures of outgoing connections, which are reported where the call fails.
+# Matches the multi-line message about a client that failed its handshake with this server. Failed outgoing connections
+# don't match; they're reported where the call fails.
 FAILED = re.compile(
     rb"CallNextHandshakerLocked: error=(?P<why>.*SSL_ERROR_SSL.*?)\n.*endpoint_local_address=\w+:(?P<local>[^,}]+)"
     rb".*endpoint_peer_address=(?P<peer>[^,}]+).*grpc\.internal\.server_credentials.*\}\n\Z",
     re.DOTALL,
 )
-# Matches the further lines of a message. Any other line is not part of it.
+# Matches a message's continuation lines. Any other line isn't part of the message.
 CONTINUED = re.compile(rb"=== Source Location Trace|src/core/| shutdown=|\r?\n\Z")
 OURS = {b"handshaker.cc", b"channel_trace.h", b"trace.cc", b"ssl_transport_security.cc"}
-# Parts of BoringSSL's error texts, and the reason to report for each. The first match counts.
+# Substrings of BoringSSL's error messages, with the reason to report for each. The first match wins.
 REASONS = (
     ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the client didn't present a certificate"),
     ("certificate has expired", "the client's certificate has expired"),
@@ -58,7 +58,7 @@ REASONS = (
     ("UNSUPPORTED_PROTOCOL", "the client only supports an older TLS version"),
     ("ALERT_CERTIFICATE_EXPIRED", "the client reported that this machine's certificate has expired"),
     ("ALERT", "the client rejected this machine's certificate"),
-    # The refusal arrives as this error from a client with OpenSSL and TLS 1.3.
+    # This is how the rejection appears when the client uses OpenSSL with TLS 1.3.
     ("BAD_PACKET_LENGTH", "the client rejected this machine's certificate"),
 )
 CODE = re.compile(r"OPENSSL_internal:(\w+)")
@@ -68,7 +68,7 @@ CODE = re.compile(r"OPENSSL_internal:(\w+)")
 class FailedHandshake:
     """A failed TLS handshake.
 
-    `peer`: the client's address in gRPC's form, such as ipv4:127.0.0.1:40000. `port`: the port that it called.
+    `peer` is the client's address in gRPC's format, such as ipv4:127.0.0.1:40000. `port` is the port it connected to.
     """
 
     peer: str
@@ -80,7 +80,7 @@ class FailedHandshake:
         return visitor_of(self.peer, "", "", behind_proxy=False)
 
     def error(self, place: str) -> HandshakeRefused:
-        """Log the failure, and return it as an error. `place`: the component to which the client connected."""
+        """Log the failure and return it as an error. `place` names the component the client connected to."""
         error = HandshakeRefused(peer=self.visitor.host, place=f"{place} (port {self.port})", reason=self.reason)
         log.warning("%s", error)
         return error
@@ -88,15 +88,15 @@ class FailedHandshake:
 
 @contextlib.contextmanager
 def heard(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
-    """Call `report` for each handshake that fails within this context. The call runs in the current event loop."""
-    # If standard error is closed, as after 2>&-, there is nothing to read, and descriptor 2 may be any other file.
+    """Call `report`, in the current event loop, for each handshake that fails within this context."""
+    # If standard error is closed (as with 2>&-), there's nothing to read, and descriptor 2 could be any other file.
     if TRACE not in os.environ.get("GRPC_TRACE", "") or sys.stderr is None:
         yield
         return
     loop = asyncio.get_running_loop()
 
     def pass_on(failed: FailedHandshake) -> None:
-        # The event loop may have ended already.
+        # The event loop may already be closed.
         with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(report, failed)
 
@@ -108,9 +108,9 @@ def heard(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
 
 
 class TlsFailureLog:
-    """Replace standard error by a pipe, and read gRPC's lines from it.
+    """Redirect standard error to a pipe, and read gRPC's output from it.
 
-    Create this object before the first connection. It calls `report` in a separate thread.
+    Create this object before the first connection. It calls `report` from a separate thread.
     """
 
     def __init__(self, report: Callable[[FailedHandshake], None]) -> None:
@@ -130,8 +130,8 @@ class TlsFailureLog:
         self._reader.start()
 
     def close(self) -> None:
-        """Report the handshakes that failed until now, and restore standard error."""
-        # This closes the last write end of the pipe, so that the reading thread ends.
+        """Report any remaining failed handshakes, and restore standard error."""
+        # This closes the pipe's last write end, which makes the reader thread exit.
         os.dup2(self._direct, 2)
         self._reader.join(1)
         _move_log(sys.stderr, self._stderr)
@@ -148,10 +148,9 @@ class TlsFailureLog:
                     log.exception("couldn't parse gRPC's output")
 
     def _read_line(self, line: bytes) -> None:
-        """Pass a line on to the real standard error, or collect it if it belongs to gRPC's trace of handshakes.
+        """Buffer a line if it's part of gRPC's handshake trace, or else write it to the real standard error.
 
-        A message of gRPC spans several lines. It is reported as soon as the collected lines describe a failed
-        handshake.
+        A gRPC message spans several lines. It's reported as soon as the buffered lines describe a failed handshake.
         """
         beginning = BEGINNING.match(line)
         if beginning:
@@ -169,7 +168,7 @@ class TlsFailureLog:
             self._report_once(FailedHandshake(failed["peer"].decode(), port, words_of(failed["why"].decode())))
 
     def _report_once(self, failed: FailedHandshake) -> None:
-        """Report a failure, unless the same host has failed on this port for the same reason within QUIET_S."""
+        """Report a failure, unless one with the same host, port and reason was reported within `QUIET_S`."""
         key = (failed.peer.rpartition(":")[0], failed.port, failed.reason)
         moment = clock.monotonic()
         if moment - self._reported_at.get(key, -QUIET_S) < QUIET_S:
@@ -181,7 +180,7 @@ class TlsFailureLog:
 
 
 def words_of(error: str) -> str:
-    """Return the reason for a failed handshake in plain words. `error`: gRPC's text."""
+    """Turn gRPC's error text for a failed handshake into a plain-language reason."""
     for sign, reason in REASONS:
         if sign in error:
             return reason

@@ -1,1 +1,1 @@
-"""`cloudgrpc setup`: turn an empty Debian or Ubuntu machine into a drive, or into one of its nodes."""
+"""`cloudgrpc setup`: turn a fresh Debian or Ubuntu machine into a CloudGrpc server or a storage node."""

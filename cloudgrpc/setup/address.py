@@ -1,7 +1,7 @@
-"""Ask how people reach the drive: by a public name, on the home network, or through the operator's tunnel or VPN.
+"""Ask how users will reach the server: by a public domain, on the home network, or through a tunnel or VPN.
 
-Caddy gets a certificate only for a public name. Otherwise it serves plain HTTP, which carries no gRPC. Boxes then join
-at the gateway's own port, which `[cluster] gateway_host` opens.
+Caddy only gets a certificate for a public domain. Otherwise it serves plain HTTP, which can't carry gRPC. Remote nodes
+then join on the gateway's own port, which is opened by setting `[cluster] gateway_host`.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
 ADDRESS = re.compile(r"(?a)(?:(https?)://)?([a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?)\.?(?::([0-9]{1,5}))?/*")
-# This answer stands for the machine's present address.
+# The answer that means "use this machine's current address".
 HOME = "home"
-# A tunnel delivers to this port. The home network uses it too if another program has port 80.
+# The port that a tunnel forwards to. Also used on the home network if another program is using port 80.
 SPARE_PORT = 8000
 
 
@@ -56,23 +56,23 @@ def host_of(config: Config) -> str:
 
 
 def plain_port(config: Config) -> int:
-    """Return the port on which Caddy serves a drive without a public name."""
+    """Return the port that Caddy serves plain HTTP on when the server has no public domain."""
     plain_urls = [url for url in (config.web.public_url, *config.web.other_urls) if url.startswith("http:")]
     return (urlsplit(plain_urls[0]).port or 80) if plain_urls else SPARE_PORT
 
 
 def is_home_host(host: str) -> bool:
-    """Return whether a name or an address can only belong to a private network."""
+    """Return whether a hostname or IP address can only belong to a private network."""
     return host != "0.0.0.0" and is_home_url(f"http://{host}")
 
 
 def is_lost(host: str) -> bool:
-    """Return whether this is a private IP address that this machine does not have, as after a change by the router."""
+    """Return whether `host` is a private IP address this machine lacks, as when the router assigns a new one."""
     return host.replace(".", "").isdigit() and is_home_host(host) and not is_own_address(host)
 
 
 def follow_machine(settings: SettingsFile) -> None:
-    """Save the address that the router has given the machine instead of the configured one, as the gateway uses it."""
+    """If the router has given the machine a new address, save it in the settings, since the gateway uses it."""
     config = settings.load([])
     config = replace(config, data=replace(config.data, folder=str(SERVICES_HOME / config.data.folder)))
     with as_user():
@@ -92,12 +92,12 @@ def follow_machine(settings: SettingsFile) -> None:
 
 
 def home_url(typed: str) -> str:
-    """Return the page's address if the answer names one on a private network, and otherwise "". Raises: SetupFailed."""
+    """Return the web app's URL if `typed` is a private network address, or else "". Raises: SetupFailed."""
     parts = ADDRESS.fullmatch(typed)
     if not parts or parts[1] == "https" or not 0 < int(parts[3] or 80) <= 65535:
         return ""
     scheme, host, port = parts.groups()
-    # A single word is more often a slip than the name of a machine.
+    # A single word is more likely to be a typo than a hostname.
     if is_home_host(host) and (scheme or "." in host):
         return f"http://{host}" if int(port or 80) == 80 else f"http://{host}:{int(port)}"
     if scheme:
@@ -110,7 +110,11 @@ def home_url(typed: str) -> str:
 
 
 class AddressQuestions:
-    """`before`: the settings before this run. `may_follow`: propose the machine's new address for one that it lost."""
+    """The setup questions about the server's address.
+
+    `before` is the settings before this run. If `may_follow` is true, suggest the machine's new address in place of one
+    it no longer has.
+    """
 
     def __init__(self, answers: Answers, settings: SettingsFile, before: Config, *, may_follow: bool) -> None:
         self._answer = answers.get
@@ -120,7 +124,7 @@ class AddressQuestions:
         self._may_follow = may_follow
 
     def ask(self) -> None:
-        """Ask for the address, try it, and save it. Raises: SetupFailed."""
+        """Ask for the address, then test and save it. Raises: SetupFailed."""
         sells = self._settings.load([]).site.sells
         typed = self._typed(sells=sells).lower()
         meant = self._proposal() if typed == HOME else typed
@@ -139,14 +143,14 @@ class AddressQuestions:
             self._save_public(_authority(typed))
 
     def _means_https(self, typed: str, *, sells: bool) -> bool:
-        """Return whether a bare name stands for HTTPS even if it is private, as with the operator's own authority."""
+        """Return whether a bare hostname means HTTPS even if it's private, as when the admin has their own CA."""
         is_present_name = f"https://{typed}" == self._before.web.public_url.rstrip("/")
         return is_present_name or (sells and bool(HOST_NAME.fullmatch(typed.rstrip("/."))))
 
     def _typed(self, *, sells: bool) -> str:
         earlier = self._before.web.public_url.removeprefix("https://").rstrip("/")
         if sells and reach_of(self._before) is Reach.PUBLIC:
-            # Caddy replaces the scheme and the port of a drive that was set up by hand.
+            # If the server was set up manually, Caddy replaces its scheme and port.
             earlier = host_of(self._before)
         is_at_home = reach_of(self._before) is Reach.HOME
         if sells:
@@ -164,7 +168,7 @@ class AddressQuestions:
         return self._answer("domain", question, earlier or self._proposal())
 
     def _proposal(self) -> str:
-        """Return the page's address on the home network, or "" if this machine is on none."""
+        """Return the web app's URL on the home network, or "" if this machine isn't on one."""
         host = own_address()
         if not (host and is_home_host(host)):
             return ""
@@ -173,10 +177,10 @@ class AddressQuestions:
         return f"http://{host}:{SPARE_PORT}" if _rival(80) else f"http://{host}"
 
     def _is_tunnel(self, typed: str, *, sells: bool) -> bool:
-        """Return whether something else than Caddy serves this name by HTTPS. Only a new name is asked about."""
+        """Return whether something other than Caddy serves this hostname over HTTPS. Only ask if it's new."""
         is_new = f"https://{_authority(typed)}" != self._before.web.public_url.rstrip("/")
         was_tunnel = reach_of(self._before) is Reach.TUNNEL
-        # Tailscale's names end like this.
+        # Tailscale hostnames end in .ts.net.
         is_likely = was_tunnel or ".ts.net" in typed
         if sells or not is_new:
             return self._flag("tunnel", "yes" if was_tunnel else "no") == "yes"
@@ -189,7 +193,7 @@ class AddressQuestions:
         self._settings.put("web", public_url=url)
         other_urls = [other for other in self._settings.load([]).web.other_urls if urlsplit(other).hostname != host]
         if url.startswith("https:") and reach_of(self._before) is Reach.HOME:
-            # Phones that were connected on the home network go on working.
+            # Keep the old URL working for phones that were set up on the home network.
             other_urls = sorted({self._before.web.public_url, *other_urls})
         self._put_other_urls(other_urls)
         self._settings.put("cluster", gateway_host=gateway_host)
@@ -212,7 +216,7 @@ class AddressQuestions:
         _check_ports(plain_port(config), config.program_port)
 
     def _gateway_host(self, default: str) -> str:
-        """Return where boxes reach this machine. That follows the page's address, unless the operator has chosen it."""
+        """Return the host that remote nodes connect to. It tracks the web app's address unless the admin set it."""
         earlier = self._before.cluster.gateway_host
         follows_page = reach_of(self._before) is Reach.HOME and earlier == host_of(self._before)
         is_chosen = earlier and not follows_page and not (self._may_follow and is_lost(earlier))
@@ -223,7 +227,10 @@ class AddressQuestions:
         return host
 
     def _save_public(self, domain: str) -> None:
-        """Check that a name resolves. One that points elsewhere is only a warning, because ports may be forwarded."""
+        """Check that a public domain resolves, and save it.
+
+        If it points to another machine, only warn, because that machine may forward its ports here.
+        """
         if not HOST_NAME.fullmatch(domain):
             raise _not_a_name()
         if self._flag("address_for_boxes", ""):
@@ -263,7 +270,7 @@ class AddressQuestions:
 
 
 def _authority(typed: str) -> str:
-    """Return the host name of an answer, with its port if it has one. Raises: SetupFailed."""
+    """Return the hostname in an answer, including the port if there is one. Raises: SetupFailed."""
     parts = ADDRESS.fullmatch(typed)
     if not (parts and HOST_NAME.fullmatch(parts[2]) and 0 < int(parts[3] or 443) <= 65535):
         raise _not_a_name()
@@ -277,7 +284,7 @@ def _not_a_name() -> SetupFailed:
 
 
 def _rival(port: int) -> str:
-    """Return the program that keeps Caddy from a port, or ""."""
+    """Return the program other than Caddy that's listening on a port, or "" if there isn't one."""
     program = listening_program(port)
     return "" if program.startswith("caddy ") else program
 

@@ -1,4 +1,4 @@
-"""Take each answer of `setup` from its flag, from the operator at the terminal, or from its default."""
+"""Get each `setup` answer from a flag, an interactive prompt, or the default."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
 
-# This answer removes a value, because Enter keeps it.
+# The answer that clears a value, since pressing Enter keeps it.
 NONE = "-"
 
 
 class Answers:
-    """`is_asking`: there is a person, who can also correct an answer.
+    """The source of answers for `setup`. `is_asking` means it's interactive, so answers can be corrected.
 
-    A flag is used only once, so that a repeated topic asks instead of failing with the same value again.
+    Each flag is only used once, so retrying a topic prompts the user instead of failing on the same value again.
     """
 
     def __init__(self, args: argparse.Namespace, *, is_asking: bool) -> None:
@@ -30,13 +30,13 @@ class Answers:
         self.is_asking = is_asking
 
     def get(self, flag: str, question: str, default: str) -> str:
-        """Return the value of a flag, or else the operator's answer, or else the default. NONE gives ""."""
+        """Return the flag's value, falling back to a prompt and then the default. An answer of `NONE` gives ""."""
         if self.flags[flag] is None and self.is_asking:
             self.flags[flag] = ask(_prompt(f"{question} [{default}]" if default else question)) or None
         return self.flag(flag, default)
 
     def flag(self, flag: str, default: str) -> str:
-        """Do as `get`, but never ask."""
+        """Return the flag's value or the default, like `get` but without prompting."""
         answer = self.flags[flag]
         self.flags[flag] = None
         if answer is None:
@@ -44,7 +44,7 @@ class Answers:
         return "" if answer == NONE else str(answer).strip()
 
     def secret(self, flag: str, question: str, *, is_set: bool) -> str:
-        """Return a secret from its flag's file, or else ask without showing it. "" keeps the present one."""
+        """Read a secret from the flag's file, or prompt for it without echo. "" means keep the current secret."""
         file = self.flags[flag]
         self.flags[flag] = None
         if file:
@@ -58,7 +58,7 @@ class Answers:
 
     @contextmanager
     def only_flags(self) -> Iterator[None]:
-        """During the block, ask nothing."""
+        """Disable prompts within the block."""
         was_asking = self.is_asking
         self.is_asking = False
         try:
@@ -79,7 +79,7 @@ def ask(question: str) -> str:
 
 
 def is_yes(answer: str, flag: str) -> bool:
-    """Read yes or no in any language. Raises: SetupFailed."""
+    """Parse a yes or no answer in any language. Raises: SetupFailed."""
     meaning = yes_no.read(answer)
     if meaning is None:
         raise SetupFailed(reason=tr("{flag} must be yes or no", flag=flag))

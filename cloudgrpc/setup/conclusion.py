@@ -1,4 +1,4 @@
-"""End `setup` with what has changed, and the one thing to do next."""
+"""Print the closing summary of `setup`: what changed, and the one thing to do next."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 KIT = HOME / secrets_backup.KIT
-# This file exists from the first run for a drive that sells nothing until its operator has her account.
+# On a server that doesn't sell storage, this marker file exists from the first run until the admin's account is
+# created.
 ACCOUNT_DUE = RECORDS / "first-account"
 
 
@@ -36,12 +37,12 @@ class SetupOutcome:
     is_recovery: bool
     has_new_export: bool
     damaged_folders: list[Path]
-    # A sentence for each change.
+    # One sentence per change.
     results: list[str] = field(default_factory=list)
 
 
 def show(config: Config, outcome: SetupOutcome) -> None:
-    # `machine.own` runs a command of this program as the services' user.
+    # `machine.own` runs a cloudgrpc command as the service user.
     statuses = {node["node_id"]: node["status"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
     print()
     _show_address(config, outcome)
@@ -72,14 +73,17 @@ def _has_changed(config: Config, outcome: SetupOutcome, *sections: str) -> bool:
 
 
 def _count_working(statuses: dict[str, str]) -> int:
-    """Count the nodes that can store files. The gateway needs some seconds to notice a change in a local one."""
+    """Count the nodes that can store files.
+
+    Local nodes are checked directly, because the gateway takes a few seconds to notice a change.
+    """
     local_ids = local_nodes.installed().keys()
     remote_ids = [node_id for node_id, status in statuses.items() if node_id not in local_ids and status != "offline"]
     return len(remote_ids) + len(local_nodes.working())
 
 
 def _show_address(config: Config, outcome: SetupOutcome) -> None:
-    """Say where the server is. What there is to know about an address is said only while it's new."""
+    """Print the server's address. Advice about the address is only shown when it's new."""
     url = config.web.public_url
     reach = address.reach_of(config)
     is_new = outcome.is_first_run or url != outcome.before.web.public_url
@@ -102,10 +106,9 @@ def _show_address(config: Config, outcome: SetupOutcome) -> None:
 
 
 def _show_public(config: Config, *, is_new: bool) -> None:
-    # `cluster_place` is the host and port for nodes. Each further gateway process takes the next port.
+    # `cluster_place` is the host and port that nodes connect to. Each additional gateway process uses the next port.
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))
     print(tr("Open these TCP ports in your firewall:  80, 443, and {ports} for nodes", ports=ports))
-    # This many gateway processes suit the machine's cores and memory.
     count = gateways.fitting()
     if config.database.host and config.gateway.processes < count:
         print(
@@ -144,7 +147,7 @@ def _show_tunnel(config: Config, *, is_new: bool) -> None:
 
 
 def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> str:
-    """Return the most urgent thing to do after this run, or "" if there is nothing."""
+    """Return the most urgent next step after this run, or "" if there isn't one."""
     if outcome.damaged_folders:
         return tr(
             "Next: replace the damaged disk. Unmount {folder}, mount a new disk there, and run:  sudo cloudgrpc setup",
@@ -172,7 +175,7 @@ def _way_for_boxes(config: Config) -> str:
 
 
 def _show_next_node(config: Config, taken: set[str]) -> None:
-    """Create a join code for the next node, and say how to use it."""
+    """Create a join code for the next node, and print instructions for using it."""
     node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
     line = machine.own("certs", "invite", node_id, "--line").strip()
     print(
@@ -195,7 +198,10 @@ def _sign_in_command(config: Config) -> str:
 
 
 def _show_first_account(config: Config) -> None:
-    """Create the operator's account once a node can hold it. Her sign-in link goes to a terminal, and into no log."""
+    """Create the admin's account once there's a node to store it on.
+
+    The sign-in link is only printed to a terminal, so that it doesn't end up in a log.
+    """
     email = config.alerts.emails[0]
     command = _sign_in_command(config)
     link = json.loads(machine.ask_own("admin", "sign-in-link", email, "--json") or "{}")

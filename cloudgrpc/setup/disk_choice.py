@@ -18,10 +18,11 @@ if TYPE_CHECKING:
 
 
 def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Callable[[str], None]) -> list[Path]:
-    """Return the folders of the installation that has these secrets, and call `note` for each of the others.
+    """Return the folders that belong to the installation with these secrets, and call `note` for the others.
 
-    If the keys open several clusters, as after a reset of the database, the one with the newest backup is chosen. A
-    folder stays in unless its cluster ID or its backups speak against it, because a damaged disk still has chunks.
+    If the keys unlock several clusters, as happens after a database reset, choose the one with the newest backup. A
+    folder is only excluded if its cluster ID or backups show that it doesn't belong, because a damaged disk still
+    contains chunks.
     """
     readers = {folder: FolderReader(folder) for folder in folders}
     claims = {folder: _examine(reader, secrets) for folder, reader in readers.items()}
@@ -45,6 +46,6 @@ def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Cal
 
 
 def _examine(reader: FolderReader, secrets: DriveSecrets) -> DiskClaim:
-    # This never calls the methods that write.
+    # The cast is safe because `examine` never calls the write methods.
     store = cast("ChunkStore", reader)
     return asyncio.run(examine(store, secrets.backup_keys)) or DiskClaim(Ownership.UNKNOWN)

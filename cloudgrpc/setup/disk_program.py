@@ -1,4 +1,4 @@
-"""Put the program on each local data disk, so that a disk and the recovery code are enough to get the files out."""
+"""Copy the program to each local data disk, so that files can be recovered with just a disk and the recovery code."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-# This file names the copied release. It is written last, so an interrupted copy is repeated.
+# Contains the name of the copied release. It's written last, so an interrupted copy is retried.
 RELEASE_FILE = "release"
 
 
 def add_steps(plan: machine.Plan, new_nodes: Sequence[local_nodes.NewNode]) -> None:
-    """Plan a copy for each mounted disk that lacks this release."""
+    """Add a copy step for each mounted disk that doesn't have this release."""
     stores = filter(None, map(node.disk_of, local_nodes.installed()))
     folders = {store.parent for store in stores} | {new.disk.folder for new in new_nodes if not new.disk.is_system}
     for folder in sorted(folders):
@@ -38,21 +38,22 @@ def _is_outdated(copy: Path, release: Path) -> bool:
     try:
         return machine.read(copy / RELEASE_FILE) != release.name
     except OSError:
-        # The disk is broken, which its node reports.
+        # The disk is broken. Its node will report that.
         return False
 
 
 def _copy(release: Path, copy: Path) -> None:
-    """Replace the copy once the new one is on the disk. A full disk is only a warning."""
+    """Replace the old copy once the new one is fully on disk. If the disk is full, only print a warning."""
     staging = copy.with_name(f".{copy.name}.new")
     try:
-        # Only root and the node can enter the node's own folder, so its note also stands beside it.
+        # Only root and the node can open the node's folder, so put a copy of the note next to it too.
         machine.write(copy.with_name(heirs_note.NAME), heirs_note.content())
         shutil.rmtree(staging, ignore_errors=True)
         if getattr(sys, "frozen", False):
             shutil.copytree(release, staging, symlinks=True, ignore=shutil.ignore_patterns(OFFERED))
         else:
-            # A virtual environment runs only where it was installed. The files for boxes can be installed anywhere.
+            # A virtual environment only runs where it was installed, but the files for remote nodes can be installed
+            # anywhere.
             staging.mkdir()
             for file in release.glob(f"{OFFERED}/*"):
                 shutil.copy(file, staging)

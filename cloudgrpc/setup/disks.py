@@ -1,7 +1,7 @@
-"""Find the disks of this machine that can hold a node, and choose among them.
+"""Find the disks on this machine that can host a node, and choose which to use.
 
-Linux lists the mounted file systems in /proc, and says in /sys on which physical devices each one lies. Two file
-systems that share a device fail together, so they count as one disk.
+Linux lists mounted file systems in /proc, and the physical devices behind each one in /sys. File systems that share a
+device fail together, so they count as one disk.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ MOUNTS = Path("/proc/self/mountinfo")
 SYS = Path("/sys")
 ROOT = Path("/")
 
-# These file systems are local, and know the owners of files.
+# Local file systems that support file ownership.
 USABLE_TYPES = frozenset({"ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "bcachefs"})
-# New disks often come with one of these. A node could not keep its chunks private on them.
+# File systems that new disks often come with. A node can't keep its chunks private on these.
 FOREIGN_TYPES = frozenset({"vfat", "exfat", "ntfs", "ntfs3", "fuseblk", "hfsplus"})
 MEMORY_TYPES = frozenset({"tmpfs", "ramfs", "devtmpfs"})
-# The system and other programs own what is mounted below these folders. The operator can still name such a disk.
+# Mounts under these folders belong to the system or other programs. The admin can still choose one explicitly.
 RESERVED = tuple(map(Path, ("/boot", "/efi", "/etc", "/opt", "/run", "/snap", "/usr", "/var")))
 
-# A node leaves 256 MB free, so less than this holds next to nothing.
+# A node keeps 256 MB free, so a disk with less than this could store almost nothing.
 MIN_FREE_BYTES = 512 * MIB
 
 
 @dataclass(frozen=True)
 class Mount:
-    """A mounted file system. `number` is its device's MAJOR:MINOR, and `source` a path such as /dev/sdb1."""
+    """A mounted file system. `number` is the device's MAJOR:MINOR, and `source` is a path like /dev/sdb1."""
 
     point: Path
     kind: str
@@ -51,9 +51,10 @@ class Mount:
 
 @dataclass(frozen=True)
 class Disk:
-    """A place for a node. `folder` is ROOT for the system's disk, where the node uses the data folder.
+    """A disk that can host a node. `folder` is `ROOT` for the system disk, where the node uses the data folder.
 
-    `devices` are the physical devices below it, such as "sdb". `has_data_folder`: the gateway needs space on it too.
+    `devices` are the underlying physical devices, such as "sdb". `has_data_folder` means that the gateway also needs
+    space on this disk.
     """
 
     folder: Path
@@ -71,7 +72,7 @@ class Disk:
 
     @property
     def capacity_gb(self) -> str:
-        """The capacity as the service of a node takes it."""
+        """The capacity in the format that a node's service expects."""
         return f"{max(0.1, self.capacity_bytes / GIB):.1f}"
 
 
@@ -80,7 +81,7 @@ def mounts() -> list[Mount]:
 
 
 def parse_mounts(text: str) -> list[Mount]:
-    """Read the format of /proc/self/mountinfo. Of several mounts at one point, only the last is visible."""
+    """Parse /proc/self/mountinfo. If several mounts share a mount point, only the last is visible."""
     by_point = {}
     for line in text.splitlines():
         before, _, after = line.partition(" - ")
@@ -92,20 +93,20 @@ def parse_mounts(text: str) -> list[Mount]:
 
 
 def mount_of(folder: Path) -> Mount:
-    """Return the file system that holds a folder, or would hold it."""
+    """Return the file system that contains a folder, or would if the folder existed."""
     above = [mount for mount in mounts() if folder.is_relative_to(mount.point)]
     return max(above, key=lambda mount: len(mount.point.parts))
 
 
 def at(folder: Path) -> Disk:
-    """Describe the disk of a folder. ROOT stands for the disk of the data folder, which may be another than /."""
+    """Return the disk that a folder is on. `ROOT` means the data folder's disk, which isn't necessarily /."""
     mount = mount_of(HOME if folder == ROOT else folder)
     free_bytes = shutil.disk_usage(mount.point).free
     return Disk(folder, devices_of(mount), free_bytes, has_data_folder=mount.number == mount_of(HOME).number)
 
 
 def candidates() -> list[Mount]:
-    """Return the local file systems that may be meant for files, apart from that of the data folder."""
+    """Return the local file systems that might be intended for storage, excluding the data folder's."""
     system = mount_of(HOME)
     local = [mount for mount in mounts() if mount.kind in USABLE_TYPES | FOREIGN_TYPES]
     others = [mount for mount in local if mount.point not in {ROOT, system.point} and mount.number != system.number]
@@ -118,10 +119,10 @@ def is_on_system_disk(mount: Mount) -> bool:
 
 
 def devices_of(mount: Mount, sys: Path = SYS) -> frozenset[str]:
-    """Return the physical devices below a file system. One without any gets a name that only it has."""
+    """Return a file system's underlying physical devices, or a unique placeholder if it has none."""
     if mount.kind == "zfs":
         return frozenset({f"pool {mount.source.partition('/')[0]}"})
-    # Btrfs reports a made-up number, so the name of its device counts. It may span further devices.
+    # Btrfs reports a synthetic device number, so use the device name instead. It may also span several devices.
     name = Path(os.path.realpath(mount.source)).name
     members = [member for one in sys.glob(f"fs/btrfs/*/devices/{name or '-'}") for member in one.parent.iterdir()]
     blocks = [block for block in (sys / "dev/block" / mount.number, *members) if block.exists()]
@@ -129,7 +130,7 @@ def devices_of(mount: Mount, sys: Path = SYS) -> frozenset[str]:
 
 
 def _below(block: Path) -> list[str]:
-    """Follow a partition to its disk, and LVM, encryption and RAID to their parts."""
+    """Resolve a partition to its disk, and an LVM, encrypted or RAID device to its underlying disks."""
     block = block.resolve()
     if (block / "partition").exists():
         return _below(block.parent)
@@ -137,17 +138,17 @@ def _below(block: Path) -> list[str]:
 
 
 def unmounted_devices() -> list[str]:
-    """Return the physical disks of which nothing is mounted or otherwise in use."""
+    """Return the physical disks that aren't mounted or otherwise in use."""
     used = {device for mount in mounts() for device in devices_of(mount)}
     physical = [block for block in SYS.glob("block/*") if (block / "device").exists()]
-    # An empty card reader has the size 0, and a CD drive is named sr0.
+    # Skip empty card readers (size 0) and CD drives (such as sr0).
     present = [block for block in physical if machine.read(block / "size").strip() != "0" and block.name[:2] != "sr"]
     has_pool = any(mount.kind == "zfs" for mount in mounts())
     return [] if has_pool else sorted(block.name for block in present if block.name not in used)
 
 
 def apart(disks: Iterable[Disk], taken: Iterable[Disk] = ()) -> list[Disk]:
-    """Return the largest file system of each physical disk, largest first, without the disks that are `taken`."""
+    """Return the largest file system on each physical disk that isn't `taken`, largest first."""
     used = {device for disk in taken for device in disk.devices}
     chosen = []
     for disk in sorted(disks, key=lambda disk: (-disk.capacity_bytes, disk.folder)):
@@ -158,10 +159,10 @@ def apart(disks: Iterable[Disk], taken: Iterable[Disk] = ()) -> list[Disk]:
 
 
 def proposed(disks: Sequence[Disk], taken: Sequence[Disk] = ()) -> list[Disk]:
-    """Return those of the separate disks that should get a node. The disks that are `taken` have one already.
+    """Return which of these separate disks should get a node. The disks in `taken` already have one.
 
-    The system's disk gets one only if it is needed for a second copy, and can hold at least half as much as the other
-    disk. So the memory card of a Raspberry Pi stays free.
+    The system disk only gets a node if it's needed for a second copy and has at least half the capacity of the other
+    disk. This keeps nodes off a Raspberry Pi's memory card.
     """
     others = [disk for disk in disks if not disk.is_system]
     if len(others) + len(taken) >= 2:
@@ -171,29 +172,29 @@ def proposed(disks: Sequence[Disk], taken: Sequence[Disk] = ()) -> list[Disk]:
 
 
 def boot_points(fstab: str) -> set[Path]:
-    """Return the folders at which this text of /etc/fstab mounts something."""
+    """Return the mount points listed in the given /etc/fstab text."""
     rows = [line.split() for line in fstab.splitlines() if not line.lstrip().startswith("#")]
     return {Path(unescaped(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
 
 
 def missing_mount(folder: Path) -> Path | None:
-    """Return the point above a folder at which /etc/fstab names a disk that is not mounted now."""
+    """Return the mount point above a folder that's listed in /etc/fstab but isn't mounted, if any."""
     absent = boot_points(machine.read(FSTAB)) - {mount.point for mount in mounts()}
     return next((point for point in absent if folder.is_relative_to(point)), None)
 
 
 def returns_at_boot(mount: Mount) -> bool:
-    """Return whether the machine mounts this file system again after a restart."""
+    """Return whether this file system will be mounted again after a reboot."""
     has_unit = (machine.UNITS / mount_unit(mount.point)).exists()
     return mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in boot_points(machine.read(FSTAB))
 
 
 def mount_unit(point: Path) -> str:
-    """Return the name of systemd's unit for a mount point, as `systemd-escape --path` writes it."""
+    """Return the systemd unit name for a mount point, escaped like `systemd-escape --path`."""
     escaped = re.sub(rb"[^\w/.:]", lambda found: b"\\x%02x" % found[0][0], os.fsencode(point).strip(b"/"))
     return f"{escaped.decode().replace('/', '-')}.mount"
 
 
 def unescaped(text: str) -> str:
-    """Decode the octal escapes with which /proc and /etc/fstab write a space."""
+    """Decode the octal escapes that /proc and /etc/fstab use for spaces."""
     return re.sub(r"\\([0-7]{3})", lambda found: chr(int(found[1], 8)), text)

@@ -1,4 +1,4 @@
-"""Set up the gateway behind Caddy, and say what to do next."""
+"""Set up the gateway behind Caddy, and tell the admin what to do next."""
 
 from __future__ import annotations
 
@@ -45,13 +45,13 @@ if TYPE_CHECKING:
 CADDYFILE = Path("/etc/caddy/Caddyfile")
 SITE = Path("/etc/caddy/cloudgrpc.caddy")
 
-# `uninstall` keeps this file, because only it names the certificate authority.
+# `uninstall` keeps the site file here, because it's the only record of which certificate authority is used.
 REMOVED_SITE = RECORDS / SITE.name
 
 DOTENV = HOME / ".env"
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 
-# Previews of videos need ffmpeg.
+# ffmpeg is needed for video previews.
 PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}
 
 START_S = 120
@@ -59,18 +59,20 @@ CERTIFICATE_S = 120
 
 
 def set_up(args: argparse.Namespace) -> None:
-    """Run `cloudgrpc setup` for a drive: collect the settings, show the changes, apply them, and start the services.
+    """Run `cloudgrpc setup` for a server: collect settings, show and apply the changes, and start services.
 
-    `--recover` names the recovery kit of a lost drive, and `--moved` the last backup of a drive that moves here. The
-    proxy has a plan of its own, which is applied last, so that customers arrive only when the gateway is ready. If the
-    page then does not open, an nginx that Caddy has replaced is started again. Raises: SetupFailed, UsageWrong.
+    `--recover` takes the recovery kit of a lost server, and `--moved` takes the final backup of a server that's moving
+    here. The proxy has its own plan, which is applied last so that customers can't connect until the gateway is ready.
+    If the web app then fails to load and Caddy replaced nginx, nginx is started again.
+
+    Raises: SetupFailed, UsageWrong.
     """
     if args.moved and not args.recover:
         raise UsageWrong(reason=tr("--moved requires --recover"))
     if args.lost and not args.recover:
         raise UsageWrong(reason=tr("--lost requires --recover"))
     kit = sheet.open_kit(args.recover) if args.recover else {}
-    # Caddy's site is the last file that the first run writes.
+    # Caddy's site file is the last file that the first run writes.
     is_first_run = not (SITE.exists() or REMOVED_SITE.exists())
     settings, answers = _settings(args, kit, is_first_run=is_first_run)
     new_nodes = answers.new_nodes
@@ -88,7 +90,7 @@ def set_up(args: argparse.Namespace) -> None:
     had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
     proxy.file(RESTART_FILE, RESTART)
-    # Caddy's package may still bring a Caddyfile of its own.
+    # Installing the Caddy package may still add its own Caddyfile.
     if _caddyfile(config) != machine.read(CADDYFILE):
         proxy.add(
             tr("add CloudGrpc's import line and options to {caddyfile}", caddyfile=CADDYFILE),
@@ -101,7 +103,7 @@ def set_up(args: argparse.Namespace) -> None:
         return
     machine.note_begun("setup")
     plan.apply()
-    # The plan may have added the machine's name on the home network.
+    # Reload, because the plan may have added the machine's home network hostname.
     config = settings.load()
     if args.recover:
         recovery.restore_secrets(kit)
@@ -111,12 +113,12 @@ def set_up(args: argparse.Namespace) -> None:
         local_nodes.start(config, new_nodes, only_earlier=True)
         lost_ids = (args.lost or "").replace(",", " ").split()
         missing = recovery.MissingNodes(lost_ids, local_nodes.working(), is_asking=not args.yes)
-        # The restore must come before the page opens, because after the first customer the gateway is no longer empty.
+        # Restore before the web app goes live, because the gateway is no longer empty after the first customer arrives.
         recovery.restore_drive(args.moved, missing)
     local_nodes.start(config, new_nodes)
     nightly_export.start(config)
     if args.sells or any(line.startswith("[site] sells") for line in settings.changes()):
-        # A choice in the console would override the new one.
+        # A value set in the admin console would override the new setting.
         machine.ask_own("admin", "site", "reset", "sells", "--yes")
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
@@ -134,7 +136,7 @@ def set_up(args: argparse.Namespace) -> None:
 def _plan(
     settings: SettingsFile, answers: interview.Interview, *, is_first_run: bool, is_recovery: bool
 ) -> machine.Plan:
-    """Plan the packages, files and units of everything but the proxy."""
+    """Plan the packages, files and systemd units for everything except the proxy."""
     config = settings.load()
     plan = machine.Plan()
     fstab.plan_repair(plan)
@@ -180,7 +182,7 @@ def _finish_public(config: Config, outcome: conclusion.SetupOutcome, *, had_ngin
 
 
 def _finish_plain(config: Config, outcome: conclusion.SetupOutcome) -> None:
-    """Check the page on this machine, because the operator may arrange her tunnel or her names only afterwards."""
+    """Check the web app over loopback, because the admin may not have set up their tunnel or hostnames yet."""
     url = f"http://127.0.0.1:{address.plain_port(config)}"
     if not machine.wait_for(tr("Waiting for the web app…"), lambda: not fault_of_page(config, url), START_S):
         advice = tr("for details, run: sudo journalctl -u caddy")
@@ -192,11 +194,11 @@ def _finish_plain(config: Config, outcome: conclusion.SetupOutcome) -> None:
 def _settings(
     args: argparse.Namespace, kit: dict[str, bytes], *, is_first_run: bool
 ) -> tuple[SettingsFile, interview.Interview]:
-    """Return the settings and the interview, from the installed files or the recovery kit, the flags, and the answers.
+    """Build the settings from the installed files or recovery kit, the flags and the admin's answers.
 
-    Nothing is written yet. `put_missing` adds defaults without replacing what the operator has set, and `load([])`
-    tolerates settings that are still wrong. If the host name of a drive changes, the earlier one is kept in
-    `former_hosts`, so that old links and nodes still reach it.
+    Return the settings and the interview. Nothing is written yet. `put_missing` adds defaults without overwriting the
+    admin's values, and `load([])` tolerates settings that are still invalid. If the server's hostname changes, the old
+    one is kept in `former_hosts` so that existing links and nodes still work.
     """
     text, dotenv = (
         machine.read(path) or text_files.decode(kit.get(path.name, b"")) for path in (settings_file.PATH, DOTENV)
@@ -207,7 +209,7 @@ def _settings(
     settings.put_missing("gateway", behind_proxy=True)
     settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
     settings.put_missing("http", port=9090)
-    # Only a new drive gets this limit. The links of an existing one are only counted, until its operator decides.
+    # Only new servers get this limit. On an existing server, link traffic is only counted until the admin sets one.
     if not text:
         settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
@@ -221,7 +223,7 @@ def _settings(
     was_public = address.reach_of(before) is Reach.PUBLIC
     if earlier not in {"", domain} and is_public and was_public and (gateways.has_run() or args.recover):
         settings.put("web", former_hosts=sorted({earlier, *config.web.former_hosts} - {domain}))
-    # The firewall of a drive that has run is open for only one gateway, so its operator decides.
+    # If the server has run before, its firewall is only open for one gateway, so leave this choice to the admin.
     if config.database.host and is_public and not gateways.has_run():
         settings.put_missing("gateway", processes=gateways.fitting())
     return settings, questions
@@ -240,11 +242,11 @@ def _site(config: Config, acme_url: str | None) -> str:
 
 
 def site_text(config: Config, acme_url: str) -> str:
-    """Return Caddy's configuration for the drive, filled in from the template.
+    """Render the server's Caddy configuration from the template.
 
-    `acme_url` is the certificate authority's directory. `hosts` has one local address for each gateway process. Caddy's
-    health checks tell it which of them may get requests. They need the HTTP port on a local address, and are left out
-    otherwise.
+    `acme_url` is the certificate authority's ACME directory. `hosts` has one local address per gateway process. Caddy
+    uses health checks to decide which of them to send requests to. The checks need the HTTP port to be on a local
+    address, and are omitted otherwise.
     """
     hosts = config.gateway.hosts
     checks = [f"uri {IN_SERVICE_PATH}", f"port {config.http.port}", "interval 1s", "timeout 20s"]
@@ -254,7 +256,7 @@ def site_text(config: Config, acme_url: str) -> str:
     return Template("".join(machine.read(machine.FILES / name) for name in parts)).substitute(
         port=address.plain_port(config),
         program_port=config.program_port,
-        # The plain site has checked this header already.
+        # The plain HTTP site has already validated this header.
         forwarded_for="" if is_public else "header_up X-Forwarded-For {header.X-Forwarded-For}",
         domain=host_names(config),
         email=config.alerts.emails[0],
@@ -278,10 +280,10 @@ def _caddyfile(config: Config) -> str:
 
 
 def _create_database() -> None:
-    """Start the local PostgreSQL, and create the services' role and database unless they exist.
+    """Start the local PostgreSQL, and create the services' role and database if they don't exist.
 
-    The role needs no password, because PostgreSQL knows the user at its socket. The locale C sorts IDs as the nodes do.
-    The empty record file tells a later `setup` that this step is done.
+    The role doesn't need a password, because PostgreSQL identifies the user through its socket. The C locale sorts IDs
+    in the same order as the nodes do. An empty marker file tells later runs of `setup` that this step is done.
     """
     machine.run("systemctl", "enable", "postgresql.service")
     machine.run("systemctl", "start", "postgresql.service")
@@ -306,7 +308,7 @@ def write_kit() -> None:
 
 
 def _renew_kit(*, is_recovered: bool) -> None:
-    """Write a new kit if the settings have changed since the last one."""
+    """Write a new recovery kit if the settings have changed since the last one."""
     digest = machine.digest(settings_file.PATH, DOTENV)
     record = RECORDS / KIT.name
     if machine.read(record) != digest and not is_recovered:

@@ -11,7 +11,7 @@ from cloudgrpc.terminal.flags import add_ask_nothing
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import numbers
 
-# --recover has this value if it names no kit.
+# The value of --recover when no recovery kit is given.
 OWN_DISKS = Path("/mnt")
 
 
@@ -218,7 +218,7 @@ def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParse
     choice.add_argument(
         "--back", action="store_true", help=tr("roll back to the previous release; shows what would be lost")
     )
-    # Only the program itself passes these two: the first from cloudgrpc-upgrade.service, the second from `setup`.
+    # Internal flags: cloudgrpc-upgrade.service passes the first, and `setup` passes the second.
     choice.add_argument("--resume", action="store_true", help=argparse.SUPPRESS)
     upgrade.add_argument("--revive-gateway", action="store_true", help=argparse.SUPPRESS)
     uninstall = roles.add_parser(

@@ -1,4 +1,4 @@
-"""Keep the lines in /etc/fstab that mount the data disks and the export disk at boot."""
+"""Manage the /etc/fstab entries that mount the data disks and the export disk at boot."""
 
 from __future__ import annotations
 
@@ -17,19 +17,20 @@ if TYPE_CHECKING:
 
     from cloudgrpc.setup.disks import Mount
 
-# The machine boots without the disk, and mounts it whenever it appears.
+# Let the machine boot without the disk, and mount the disk whenever it appears.
 OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
-# exFAT and NTFS have no owners or modes, so this keeps out everyone but the user that `uid=` names.
+# exFAT and NTFS have no owners or permissions, so this denies access to everyone except the `uid=` user.
 PRIVATE = "umask=077"
 
-# Release 0.6.0 wrote the spaces in a mount point as they were. Spaces that only align the columns are valid.
+# Release 0.6.0 didn't escape spaces in mount points. Spaces that only align the columns are valid.
 UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/\S* +\S.*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE})? 0 [02])")
 
 
 def plan_mount(plan: machine.Plan, mount: Mount, owner: tuple[int, int] | None = None) -> bool:
-    """Plan that this disk is mounted at boot, in place of any other at its folder. Return whether it will be.
+    """Plan to mount this disk at boot, replacing any other disk at its mount point.
 
-    `owner`: the user and group who may open the disk if it has exFAT or NTFS.
+    Return whether the disk will be mounted at boot. For exFAT or NTFS, `owner` is the user and group that may access
+    the disk.
     """
     text = repaired(machine.read(FSTAB))
     is_listed = mount.point in disks.boot_points(text)
@@ -47,13 +48,13 @@ def plan_mount(plan: machine.Plan, mount: Mount, owner: tuple[int, int] | None =
 
 
 def plan_changed_uuid(plan: machine.Plan, mount: Mount) -> None:
-    """Do as `plan_mount`, but only if the disk's line names a UUID, which changes when the disk is cloned."""
+    """Call `plan_mount`, but only if the disk's entry uses a UUID, which changes when the disk is cloned."""
     if _source_at(machine.read(FSTAB), mount.point).startswith("UUID="):
         plan_mount(plan, mount)
 
 
 def plan_repair(plan: machine.Plan) -> None:
-    """Plan to repair the lines of release 0.6.0 that stop the boot."""
+    """Plan to repair entries written by release 0.6.0 that prevent booting."""
     text = machine.read(FSTAB)
     if repaired(text) != text:
         words = tr("repair a line in {fstab} that would prevent this machine from booting", fstab=FSTAB)
@@ -63,7 +64,7 @@ def plan_repair(plan: machine.Plan) -> None:
 
 
 def plan_owner(plan: machine.Plan, point: Path, owner: tuple[int, int]) -> None:
-    """Plan to open a disk with exFAT or NTFS to its owner, if our line gives it to root."""
+    """Plan to give `owner` access to an exFAT or NTFS disk, if our entry currently assigns it to root."""
     text = repaired(machine.read(FSTAB))
     change = partial(with_owner, point=point, owner=owner)
     if change(text) != text:
@@ -74,7 +75,7 @@ def line_for(mount: Mount, uuid: str, owner: tuple[int, int] | None = None) -> s
     point = _escaped(mount.point)
     if mount.kind not in disks.FOREIGN_TYPES:
         return f"UUID={uuid} {point} {mount.kind} {OPTIONS} 0 2"
-    # "fuseblk" names no driver.
+    # Use "auto", because "fuseblk" isn't a driver name.
     line = f"UUID={uuid} {point} auto {OPTIONS},{PRIVATE} 0 0"
     return with_owner(line, mount.point, owner) if owner else line
 
@@ -86,7 +87,10 @@ def with_owner(text: str, point: Path, owner: tuple[int, int]) -> str:
 
 
 def with_line(text: str, new_line: str) -> str:
-    """Return the text with `new_line`, unless its disk has a line there. Another disk's line becomes a comment."""
+    """Return the text with `new_line` added, unless the disk already has an entry for that mount point.
+
+    If a different disk has an entry for the mount point, it's commented out.
+    """
     new_source, new_point, *_ = new_line.split()
     lines = text.splitlines()
     for index, line in enumerate(lines):
@@ -100,9 +104,10 @@ def with_line(text: str, new_line: str) -> str:
 
 
 def repaired(text: str) -> str:
-    """Return the text with the spaces escaped in our own lines.
+    """Return the text with the spaces in our own entries escaped.
 
-    A line is dropped if its folder has a valid one, or a later one of ours, because 0.6.0 didn't recognise its own.
+    Release 0.6.0 didn't recognise its own entries, so drop an entry if its mount point also has a valid entry or a
+    later one of ours.
     """
     points = disks.boot_points("\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line)))
     taken_points = set(map(_escaped, points))
@@ -119,10 +124,10 @@ def repaired(text: str) -> str:
 
 
 def _uuid_of(mount: Mount) -> str:
-    """Return the UUID of a plain disk or partition. Return "" for others, which need more than a line in fstab."""
+    """Return the UUID of a plain disk or partition, or "" for devices that need more than an fstab entry."""
     if not re.fullmatch(r"/dev/(sd|vd|xvd|nvme|mmcblk)\w+", mount.source):
         return ""
-    # This reads the disk itself. udev's database may still have the UUID from before the disk was formatted.
+    # Probe the disk directly, because udev's database may still have the UUID from before it was formatted.
     uuid = machine.attempt("blkid", "--probe", "--match-tag=UUID", "--output=value", mount.source).stdout.strip()
     return uuid if re.fullmatch(r"[\w-]+", uuid) else ""
 
@@ -133,7 +138,7 @@ def _source_at(text: str, point: Path) -> str:
 
 
 def _names_other_disk(source: str, mount: Mount, uuid: str) -> bool:
-    """Return whether a line's first field names another disk than the mounted one. A bind mount names none."""
+    """Return whether an entry's source is a different disk from the mounted one. False for a bind mount."""
     if source.startswith("UUID="):
         return source != f"UUID={uuid}"
     if not re.match(r"[A-Z]+=|/dev/", source):

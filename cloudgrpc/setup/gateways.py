@@ -1,6 +1,6 @@
-"""Run the gateways of this machine as services, and restart them in turn: a rolling restart.
+"""Run this machine's gateways as services, and do rolling restarts of them.
 
-The first gateway has a unit of its own. The further ones are instances of a template unit, numbered from 2.
+The first gateway has its own systemd unit. Additional gateways are instances of a template unit, numbered from 2.
 """
 
 from __future__ import annotations
@@ -24,33 +24,33 @@ if TYPE_CHECKING:
 
 FIRST = "cloudgrpc-gateway.service"
 FURTHER = "cloudgrpc-gateway@.service"
-# A fifth gateway would use up PostgreSQL's default of 100 connections.
+# A fifth gateway would exhaust PostgreSQL's default limit of 100 connections.
 MAX_FITTING = 4
-# A gateway has this long to answer, and then that long to reach the nodes.
+# How long a gateway has to start responding, and then to reach the nodes.
 START_S = 120
 NODES_S = 45
 
 
 def fitting() -> int:
-    """Return how many gateways suit this machine: each gets a core and 1 GB."""
+    """Return the recommended number of gateways for this machine, allowing one core and 1 GB for each."""
     cores = len(os.sched_getaffinity(0))
     gigabytes = round(usable_bytes() / GIB)
     return max(1, min(cores, gigabytes, MAX_FITTING))
 
 
 def has_run() -> bool:
-    """Return whether `setup` has ever started a gateway on this machine, even one that was uninstalled since."""
+    """Return whether `setup` has ever started a gateway on this machine, even if it was later uninstalled."""
     return (RECORDS / FIRST).exists()
 
 
 def add_units(plan: machine.Plan, config: Config) -> None:
-    """Plan to write the gateways' units, and to stop the gateways that the settings no longer ask for."""
+    """Plan to write the gateway units, and to stop any gateways that are no longer configured."""
     plan.unit(FIRST)
     if config.gateway.processes > 1:
-        # The template is the first gateway's unit, with the instance's name as its number.
+        # The template is a copy of the first gateway's unit that uses the instance name as the gateway number.
         numbered = "[Service]\nEnvironment=CLOUDGRPC_GATEWAY_NUMBER=%i\n"
         template = machine.read(machine.FILES / FIRST).replace("[Service]\n", numbered)
-        # A further gateway stops before the first, and so before the nodes.
+        # Additional gateways stop before the first one, and therefore before the nodes.
         template = template.replace("\nAfter=", f"\nAfter={FIRST} ")
         plan.file(machine.UNITS / FURTHER, template)
     wanted = [FIRST, *further(config)]
@@ -61,11 +61,11 @@ def add_units(plan: machine.Plan, config: Config) -> None:
 
 
 def start_in_turn(config: Config, *inputs: Path) -> None:
-    """Start each gateway, or restart it after a change, once the one before serves again. Raises: SetupFailed.
+    """Start or restart the gateways one at a time, waiting for each to serve requests. Raises: SetupFailed.
 
-    `inputs` are the files, such as the settings, whose change requires a restart. A gateway whose program and files are
-    unchanged keeps running. Only a silent first gateway is an error. For one that gets no requests from the proxy yet,
-    a warning is printed.
+    `inputs` are the files, such as the settings, that require a restart when they change. A gateway keeps running if
+    its program and files are unchanged. It's only an error if the first gateway doesn't respond. A gateway that isn't
+    getting requests from the proxy yet just causes a warning.
     """
     machine.start(FIRST, *inputs, machine.UNITS / FIRST)
     if not machine.wait_for(tr("Waiting for the gateway…"), recovery.status, START_S):
@@ -80,7 +80,7 @@ def start_in_turn(config: Config, *inputs: Path) -> None:
 
 
 def services() -> list[str]:
-    """Return the first gateway's service, and the further ones that `setup` has started."""
+    """Return the first gateway's service, and any additional ones that `setup` has started."""
     records = RECORDS.glob(_instance("*"))
     return [FIRST, *sorted(record.name for record in records)]
 
@@ -91,7 +91,7 @@ def stop_all() -> None:
 
 
 def _wait_in_service(config: Config, number: int) -> None:
-    """Wait until the proxy sends requests to a gateway. Only warn if it does not, because the others serve."""
+    """Wait until the proxy sends requests to a gateway. On timeout only warn, as the others are serving."""
     if not machine.wait_for(
         tr("Waiting for gateway {number}…", number=number), lambda: number not in idle_gateways(config), NODES_S
     ):
@@ -104,7 +104,7 @@ def _wait_in_service(config: Config, number: int) -> None:
 
 
 def further(config: Config) -> list[str]:
-    """Return the services of the further gateways that the settings ask for."""
+    """Return the service names of the additional gateways configured in the settings."""
     return [_instance(str(number)) for number in range(2, config.gateway.processes + 1)]
 
 

@@ -1,6 +1,6 @@
-"""Find out whether the services need an upgrade, install the new release, and hand the upgrade over to it.
+"""Check whether the services need an upgrade, install the new release, and hand the upgrade over to it.
 
-Releases call each other with `upgrade --yes --dry-run` and `version --json`, so these never change.
+Releases call each other with `upgrade --yes --dry-run` and `version --json`, so these commands must never change.
 """
 
 from __future__ import annotations
@@ -29,12 +29,14 @@ if TYPE_CHECKING:
 
 
 def before_setup(args: argparse.Namespace) -> bool:
-    """Upgrade if `setup` would change the release or the schema of running services. Return whether it may go on.
+    """Upgrade first if `setup` would change the release or schema of running services.
 
-    `args.part` is "node" for `setup node`, and None for a drive. `hand_over` runs `upgrade` in a child process, so
-    that the change has a backup and a way back. Raises: SetupFailed.
+    Return whether `setup` can continue. `args.part` is "node" for `setup node`, and None for a server. `hand_over` runs
+    `upgrade` in a child process, so that the change is backed up and can be rolled back.
+
+    Raises: SetupFailed.
     """
-    # `setup` brings a gateway back that was uninstalled, and `setup node` does not.
+    # `setup` reinstalls an uninstalled gateway, but `setup node` doesn't.
     revives_gateway = not args.part
     if not is_due(revives_gateway=revives_gateway):
         return True
@@ -44,12 +46,12 @@ def before_setup(args: argparse.Namespace) -> bool:
     exit_code = hand_over(machine.own_release(), args, revives_gateway=revives_gateway)
     if exit_code:
         raise SetupFailed(reason=tr("couldn't upgrade the services to this release; see the output above for details"))
-    # The upgrade is still due if the operator has declined it.
+    # The upgrade is still due if the admin declined it.
     return not is_due(revives_gateway=revives_gateway)
 
 
 def is_due(*, revives_gateway: bool) -> bool:
-    """Return whether the services run another release than this program, or their database needs a migration."""
+    """Return whether the services run a different release from this program, or the database needs migrating."""
     if not switching.serves_drive(revives_gateway=revives_gateway):
         return bool(machine.nodes()) and not machine.is_installed()
     if GUARD.exists() or not machine.is_installed():
@@ -59,14 +61,14 @@ def is_due(*, revives_gateway: bool) -> bool:
 
 
 def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) -> int:
-    """Install a release and let it upgrade, because only it knows both schemas. Return its exit code.
+    """Install a release and have it run the upgrade, since only it knows both schemas. Return its exit code.
 
-    `source` is the release's archive, wheel or program. `revives_gateway` means that a gateway which was uninstalled is
-    upgraded and started too. The lock is released before the child starts, because the child takes it itself.
+    `source` is the release's archive, wheel or executable. If `revives_gateway` is true, an uninstalled gateway is also
+    upgraded and started. The lock is released before the child process starts, because the child acquires it too.
     """
     with reserve.naming_full_disk(), upgrade_lock():
         program = machine.add_release(source) / NAME
-    # This fails with a clear reason if the release does not run on this machine, or lacks the command.
+    # Fails with a clear error if the release can't run on this machine, or doesn't have the command.
     machine.run(str(program), "upgrade", "--help")
 
     command = [str(program), "upgrade"]
@@ -74,16 +76,18 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
         command.append("--yes")
     if args.dry_run:
         command.append("--dry-run")
-    # Release 0.4.0 lacks this flag. It never gets it, because `setup` hands over only to a copy of its own release.
+    # Release 0.4.0 doesn't have this flag, but never receives it, because `setup` only hands over to a copy of its own
+    # release.
     if revives_gateway:
         command.append("--revive-gateway")
     return subprocess.call(command, env=os.environ | language.for_child())  # noqa: S603 - the operator has named the release
 
 
 def schema_facts(program: Path) -> dict[str, Any]:
-    """Ask a release about the database.
+    """Ask a release for its report on the database schema.
 
-    "here" is the database's last migration, and "known" the release's. "fault" says why it cannot read the database.
+    "here" is the database's latest migration, and "known" is the release's. "fault" says why the release can't read the
+    database.
     """
     report = json.loads(machine.run(str(program), "version", "--json", **process_options()))
     return dict(report["schema"])
@@ -91,7 +95,7 @@ def schema_facts(program: Path) -> dict[str, Any]:
 
 @contextmanager
 def upgrade_lock() -> Iterator[None]:
-    """Wait until no other process changes the releases. The kernel frees the lock when its holder is killed."""
+    """Hold an exclusive lock on the releases, waiting if needed. The kernel frees it if the holder is killed."""
     RELEASES.root.mkdir(exist_ok=True)
     lock = os.open(RELEASES.root, os.O_RDONLY)
     try:

@@ -1,4 +1,4 @@
-"""Ask for a drive's settings, and try each answer at once."""
+"""Ask for a server's settings, and test each answer immediately."""
 
 from __future__ import annotations
 
@@ -41,9 +41,10 @@ WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
 
 
 class Interview:
-    """Fills `settings` from flags and answers, and lists the disks that get a node in `new_nodes`.
+    """Fill in `settings` from flags and answers, and list the disks that will get a node in `new_nodes`.
 
-    `is_asking`: there is a person, who can also correct an answer. `is_new`: the drive has no settings yet.
+    `is_asking` means the run is interactive, so answers can be corrected. `is_new` means the server has no settings
+    yet.
     """
 
     def __init__(
@@ -52,7 +53,7 @@ class Interview:
         self._kit = kit
         self.new_nodes: list[local_nodes.NewNode] = []
         self.export_destination: nightly_export.Destination | None = None
-        # The admin has named the export's folder in this run, or a recovery has found it.
+        # True if the admin chose the export folder in this run, or a recovery found it.
         self.has_chosen_export = False
         self._answers = Answers(args, is_asking=is_asking)
         self._answer = self._answers.get
@@ -63,9 +64,9 @@ class Interview:
         self._before = self._current()
 
     def run(self, *, is_first_run: bool) -> None:
-        """Go through all topics that concern this drive. Raises: SetupFailed, and the errors of wrong settings.
+        """Go through all topics that apply to this server. Raises: SetupFailed, and errors for invalid settings.
 
-        A topic that isn't asked about still takes its flags, and checks its settings.
+        Topics that aren't prompted for still apply their flags and validate their settings.
         """
         if self._answers.is_asking:
             self._asked = self._topics_of_first_run() if is_first_run else self._topics_of_task()
@@ -81,22 +82,22 @@ class Interview:
         self._go_through(Topic.EXPORT, self._nightly_export)
 
     def _topics_of_first_run(self) -> set[Topic]:
-        """Return only what the first photo needs."""
+        """Return only the topics needed to store the first photo."""
         has_mail_flags = self._answers.has_any(*MAIL_FLAGS)
         return {Topic.SELLING, Topic.ADDRESS, Topic.EMAIL, Topic.DISKS, *([Topic.MAIL] if has_mail_flags else [])}
 
     def _topics_of_task(self) -> set[Topic]:
-        """Find out what a later run is for: from its flags, from what has happened to the machine, or by asking."""
+        """Work out which topics a re-run is for: from the flags, from changes to the machine, or by asking."""
         named = topics.from_flags(self._flags)
         if named is not None:
             return named
         if address.reach_of(self._before) is address.Reach.HOME and address.is_lost(address.host_of(self._before)):
             return {Topic.ADDRESS}
-        # A new address of the machine is in the settings by now.
+        # If the machine's address has changed, the settings already have the new one at this point.
         if self._settings.changes() or local_nodes.replaced() or home_address.name_concerns(self._before):
             return set()
         if self._before.site.sells:
-            # A rented server rarely has a further disk, so a seller is asked about an export only if one is mounted.
+            # Rented servers rarely have an extra disk, so only ask a seller about exports if one is mounted.
             return set(Topic) - {Topic.DISKS, *([] if disks.candidates() else [Topic.EXPORT])}
         if local_nodes.empty_disks(nightly_export.mount_point()):
             self._asked = {Topic.DISKS}
@@ -132,7 +133,7 @@ class Interview:
                 step()
 
     def _go_through(self, topic: Topic, step: Callable[[], None]) -> None:
-        """If the topic is asked about, repeat its step until the answers work. Otherwise an error is raised."""
+        """Run a topic's step. If the topic is interactive, retry until the answers work; otherwise raise."""
         with nullcontext() if topic in self._asked else self._answers.only_flags():
             while True:
                 try:
@@ -150,7 +151,7 @@ class Interview:
         address.AddressQuestions(self._answers, self._settings, self._before, may_follow=may_follow).ask()
 
     def _disks(self) -> None:
-        """Choose the disks that get a node. A recovery first takes over the nodes that it finds on them."""
+        """Choose the disks that get a node. During a recovery, first adopt any nodes found on the disks."""
         earlier = local_nodes.find_earlier(self._kit) if self._flags["recover"] else []
         config = self._current()
         is_resumed = not self._flags["recover"] and local_nodes.are_unfinished(config)
@@ -174,7 +175,7 @@ class Interview:
             self._settings.dotenv = nightly_export.with_folder(self._settings.dotenv, self.export_destination)
 
     def _name(self) -> None:
-        """Ask for the drive's name. The sender name of mails follows it, unless the operator has chosen another."""
+        """Ask for the site name. It's also used as the email sender name, unless the admin has set another."""
         config = self._current()
         if name := self._answer("name", tr("Site name, shown in the web app"), config.site.name or "CloudGrpc"):
             self._settings.put("site", name=name)
@@ -183,7 +184,7 @@ class Interview:
         self._check("[site]", "[mail] sender_name")
 
     def _operator(self) -> None:
-        """Ask for the operator's e-mail address, which becomes the first one for alerts."""
+        """Ask for the admin's email address, and make it the first alert recipient."""
         config = self._current()
         first, *others = config.alerts.emails or [""]
         question = tr("Your email address, for alerts")
@@ -196,10 +197,10 @@ class Interview:
         region.ask(self._answer, self._settings)
 
     def _mail(self) -> None:
-        """Ask for the mail server, its login and the sender, and try them. A drive that sells needs mail.
+        """Ask for the mail server, login and sender, and test them. Email is required to sell storage.
 
-        `mail_ports.reachable` may choose another port, if the hosting company blocks the given one. A failure is only a
-        warning while the settings stay as they were, so that an outage stops no upgrade or recovery.
+        `mail_ports.reachable` may pick a different port if the hosting provider blocks the given one. If the settings
+        are unchanged, a failure is only a warning, so that an outage can't block an upgrade or recovery.
         """
         mail = self._current().mail
         server = self._mail_server()
@@ -241,26 +242,28 @@ class Interview:
             self._try_mail(config)
 
     def _mail_server(self) -> str:
-        """Return the answer for the mail server, or "" if a drive that sells nothing goes without one."""
+        """Ask for the mail server. Return "" for none, which is only allowed when not selling storage."""
         config = self._current()
         present = f"{config.mail.host}:{config.mail.port}"
         if config.site.sells:
-            # An empty answer must fail as a wrong address.
+            # An empty answer must be rejected as an invalid address.
             return self._answer("mail_server", tr("Mail server"), present) or NONE
         question = tr("Mail server, such as smtp.gmail.com:465 ({dash} for none)", dash=NONE)
         has_mail = config.mail.is_on or self._answers.has_any(*MAIL_FLAGS)
         return self._answer("mail_server", question, present if has_mail else "")
 
     def _turn_mail_off(self) -> None:
-        """Let people sign in by links. The gateway must not print their codes, because its log is kept."""
+        """Turn off email, so users sign in with links. The gateway mustn't print codes, because its log is kept."""
         self._settings.put("mail", **{key: "" for key in ("user", "sender") if self._settings.has("mail", key)})
         self._settings.put_missing("mail", print_codes=False)
 
     def _try_mail(self, config: Config) -> None:
-        """Sign in to the mail server, and send the operator a test mail if the settings are new or a person is there.
+        """Sign in to the mail server, and send a test email if the settings are new or the run is interactive.
 
-        A relay may accept a mail and then drop it, so only its arrival proves the settings. The operator therefore
-        types the code from its subject. `is_login` recognises a relay's user name that only looks like an address.
+        A relay may accept an email and then drop it, so only delivery proves that the settings work. That's why the
+        admin has to type the code from the subject line. `is_login` detects a relay username that only looks like an
+        email address.
+
         Raises: SetupFailed.
         """
         is_new = (config.mail, config.alerts.emails) != (self._before.mail, self._before.alerts.emails)
@@ -328,24 +331,24 @@ class Interview:
             alert_hooks.ping(self._current().alerts)
 
     def _address(self, key: str, question: str) -> str:
-        """Ask for an address of [alerts]. Return it if it is new."""
+        """Ask for one of the URLs in [alerts]. Return it if it has changed, or else ""."""
         earlier = getattr(self._current().alerts, key)
         url = self._answer(key, question, earlier)
-        # A refused address is still in the text, although the loaded settings have the default in its place.
+        # A rejected URL is still in the settings text, even though the loaded settings show the default instead.
         if url != earlier or self._settings.has("alerts", key):
             self._settings.put("alerts", **{key: url})
         self._check("[alerts]")
         return "" if url == getattr(self._before.alerts, key) else url
 
     def _campay(self) -> None:
-        """Ask for the credentials of Campay, the payment provider, and try them. They are optional.
+        """Ask for the optional credentials for Campay, the payment provider, and test them.
 
-        When selling is first turned on, or with --photo-prices, also offer to add example tiers, unless the settings
-        name tiers already.
+        When selling is first enabled, or with --photo-prices, also offer to add example tiers, unless the settings
+        already define tiers.
         """
         if not configured(self._current()).is_campay_country:
             if self._flags["campay_user"] or self._flags["photo_prices"] == "yes":
-                # Without this, a person would be shown the error again and again.
+                # Clear the flags, or an interactive run would show this error forever.
                 self._flags |= {"campay_user": None, "photo_prices": None}
                 raise SetupFailed(reason=tr("--campay-user and --photo-prices are only available for Cameroon and XAF"))
             return
@@ -376,11 +379,11 @@ class Interview:
         self._check("[site]")
 
     def _database(self) -> None:
-        """Ask which database the drive uses: the built-in SQLite, a PostgreSQL on this machine, or one at a URL.
+        """Ask which database to use: the built-in SQLite, a local PostgreSQL, or a PostgreSQL URL.
 
-        A drive that has a database is not asked, unless --postgres is given. Changing its database is refused except
-        during a recovery, because the data would stay behind. A server at a URL is tried at once with doctor's checks.
-        A local one is installed only later.
+        If the server already has a database, don't ask unless --postgres is given. Switching databases is rejected
+        except during a recovery, because the data would be left behind. A URL is tested immediately with the doctor
+        checks. A local PostgreSQL isn't installed until later.
         """
         has_data = (HOME / "cloudgrpc-data" / SQLITE_FILE).exists()
         if self._flags["postgres"] is None and (has_data or self._before.database.host):
@@ -417,10 +420,11 @@ class Interview:
 
     @contextmanager
     def _only_warning(self, section: str, *, is_known: bool = True) -> Iterator[None]:
-        """Turn a failed check of an outside service into a warning, if this run has not changed its settings.
+        """Downgrade a failed check of an external service to a warning, unless this run changed its settings.
 
-        So an outage of that service stops no upgrade or recovery. `section` is its heading in the settings, such as
-        "[mail]". `is_known` is False if the checked value is new but not saved yet, and the error is then raised too.
+        This stops an outage of that service from blocking an upgrade or recovery. `section` is the service's settings
+        heading, such as "[mail]". Pass `is_known=False` if the value being checked is new but not saved yet; the error
+        is then raised as well.
         """
         try:
             yield
@@ -447,7 +451,7 @@ class Interview:
         return self._settings.load([])
 
     def _check(self, *topics: str) -> Config:
-        """Return the settings, unless those of these topics are wrong. Raises: SetupFailed."""
+        """Validate the settings for the given topics, and return the config. Raises: SetupFailed."""
         faults: list[str] = []
         config = self._settings.load(faults)
         if ours := [_from_topic_on(say(fault), topic) for fault in faults for topic in topics if topic in fault]:
@@ -456,12 +460,12 @@ class Interview:
 
 
 def _from_topic_on(fault: str, topic: str) -> str:
-    """Drop the name of the temporary file with which a fault may begin."""
+    """Strip the temporary file name that an error message may start with."""
     return fault[max(0, fault.find(topic)) :]
 
 
 def _refusal(error: CloudError) -> str:
-    """Word an error for a person who is asked again, and so must not read that the set-up has ended."""
+    """Format an error for a user who will be prompted again, so it mustn't say that setup has stopped."""
     if not isinstance(error, SetupFailed):
         return say(error)
     return tr("That didn't work: {reason}.", reason=error.reason)

@@ -1,4 +1,4 @@
-"""Read the keys that open an installation's backups and files from its recovery kit."""
+"""Read the keys that decrypt an installation's backups and files from its recovery kit."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from cloudgrpc.trust.secrets import NO_KEYS
 
 @dataclass(frozen=True)
 class DriveSecrets:
-    """A drive without encryption at rest may have no master key. The digest key then seals its backups."""
+    """An installation's keys.
+
+    Without encryption at rest there may be no master key, in which case backups are sealed with the digest key.
+    """
 
     master_keys: rotation.MasterKeys = field(repr=False)
     digest_key: str = field(repr=False)
@@ -23,12 +26,13 @@ class DriveSecrets:
 
 
 def read_secrets(kit: dict[str, bytes]) -> DriveSecrets:
-    """`kit` has the kit's files by name."""
+    """Read the keys from `kit`, which maps the recovery kit's file names to their contents."""
 
     def text_of(name: str) -> str:
         return text_files.decode_leniently(kit.get(name, b""))
 
-    # An operator may have put the secrets into the settings. Other settings may name files that are not here.
+    # The admin may have put the secrets in the settings. Tolerate errors, since other settings may refer to missing
+    # files.
     config = SettingsFile(text_of("config.toml"), text_of(".env")).load(tolerated=[])
     encryption = config.encryption
     lines = "\n".join([encryption.master_key, text_of("secrets/master.key"), *encryption.old_master_keys])

@@ -1,7 +1,8 @@
-"""Give a drive on a home network the machine's `.local` name, which Avahi announces by multicast DNS.
+"""Give a server on a home network the machine's `.local` hostname, which Avahi announces over multicast DNS.
 
-The name outlasts a new address, and so do the sign-ins under it. It stands beside the number, because older phones
-cannot resolve it. A drive opens without the name if Avahi fails, or if the operator has masked its service.
+The hostname survives an IP address change, and so do sessions that were signed in through it. The IP address is kept as
+well, because older phones can't resolve the hostname. The server starts without the hostname if Avahi fails, or if the
+admin has masked its service.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ START_S = 20
 
 
 def add_step(plan: machine.Plan, settings: SettingsFile) -> None:
-    """Plan to start Avahi and to save its name, unless both are done. This step must follow that of the settings."""
+    """Plan to start Avahi and save its hostname, if needed. This must come after the step that saves settings."""
     config = settings.load()
     if address.reach_of(config) is not address.Reach.HOME or machine.is_masked(SERVICE):
         return
@@ -44,7 +45,7 @@ def add_step(plan: machine.Plan, settings: SettingsFile) -> None:
 
 def _publish(settings: SettingsFile) -> None:
     try:
-        # A false conflict lasts until Avahi is restarted (https://github.com/avahi/avahi/issues/117).
+        # A spurious hostname conflict persists until Avahi is restarted (https://github.com/avahi/avahi/issues/117).
         if home_address.name_concerns(settings.load()):
             machine.run("systemctl", "restart", SERVICE)
         name = _start_avahi()
@@ -64,7 +65,7 @@ def _publish(settings: SettingsFile) -> None:
 
 
 def _start_avahi() -> str:
-    """Return the name that Avahi has won. Raises: SetupFailed."""
+    """Start Avahi, and return the hostname that it claimed. Raises: SetupFailed."""
     if not shutil.which(AVAHI):
         machine.install_packages([AVAHI])
     machine.run("systemctl", "enable", "--now", SERVICE)
@@ -75,7 +76,7 @@ def _start_avahi() -> str:
 
 
 def _other_urls(config: Config, name: str) -> list[str]:
-    """Return the drive's further addresses, with this name instead of one that the machine had earlier."""
+    """Return the server's additional URLs, with `name` replacing any previous `.local` hostname."""
     urls = [url for url in config.web.other_urls if not home_address.is_local_url(url)]
     url = address.home_url(f"{name}:{address.plain_port(config)}")
     taken = {urlsplit(one).hostname for one in (config.web.public_url, *urls)}

@@ -1,7 +1,7 @@
-"""Give each disk of the server a node, in the same run of `setup` as the gateway.
+"""Create a node on each of the server's disks, in the same `setup` run as the gateway.
 
-These nodes reach the gateway on the loopback address, so a new address of the machine does not concern them. Nobody
-sees their join codes.
+These nodes connect to the gateway over loopback, so they aren't affected if the machine's address changes. Their join
+codes are never displayed.
 """
 
 from __future__ import annotations
@@ -42,14 +42,14 @@ if TYPE_CHECKING:
     from cloudgrpc.setup.disks import Disk
     from cloudgrpc.setup.settings_file import SettingsFile
 
-# This answer stands for the proposed disks.
+# The answer that selects all the proposed disks.
 ALL = "all"
-# The chunks from the system's disk of an earlier machine may be copied here.
+# Where chunks from a previous machine's system disk can be copied.
 CARRIED_OVER = Path("/srv")
 
 
 class Default(Enum):
-    """The disks that get a node if the admin names none."""
+    """Which disks get a node if the admin doesn't specify any."""
 
     PROPOSAL = auto()
     EMPTY_DISKS = auto()
@@ -58,7 +58,7 @@ class Default(Enum):
 
 @dataclass(frozen=True)
 class NewNode:
-    """A node that this run adds. `cluster_id` is set if its folder has chunks of the drive that is being recovered."""
+    """A node added by this run. `cluster_id` is set if its folder has chunks from the cluster being recovered."""
 
     node_id: str
     disk: Disk
@@ -68,25 +68,25 @@ class NewNode:
 
 
 def installed() -> dict[str, dict[str, str]]:
-    """Return the variables of each local node's service, by node ID."""
+    """Return the service environment variables of each local node, by node ID."""
     return {node_id: values for node_id, values in node.installed().items() if IS_LOCAL in values}
 
 
 def are_unfinished(config: Config) -> bool:
-    """Return whether the first run for a family's drive was interrupted after the settings, but before its nodes."""
+    """Return whether a family server's first run was interrupted between saving settings and adding nodes."""
     is_lacking = len(node.installed()) < config.cluster.accepted_copies
     return is_lacking and has_shared_quotas(config) and not gateways.has_run()
 
 
 def working() -> list[str]:
-    """Return the local nodes that are running, and whose disks can be read."""
+    """Return the IDs of the local nodes that are running and whose disks are readable."""
     running_ids = [node_id for node_id, values in installed().items() if listening_program(int(values["PORT"]))]
     with as_user():
         return [node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE}{node_id}").identity()]
 
 
 def replaced() -> dict[str, Path]:
-    """Return the folder of each node that has a new disk, which the node hasn't used yet."""
+    """Return the folder of each node that has a replacement disk it hasn't used yet, by node ID."""
     stores = {node_id: node.disk_of(node_id) for node_id in installed() if node.has_run(node_id)}
     return {
         node_id: store.parent
@@ -96,9 +96,10 @@ def replaced() -> dict[str, Path]:
 
 
 def check_not_swapped(stores: Sequence[Path]) -> None:
-    """Check that no disk is mounted in place of another. `stores`: the nodes' folders. Raises: SetupFailed.
+    """Check that no node's disk is mounted in another's place. Raises: SetupFailed.
 
-    It would pass for a new disk, so the gateway would count the copies on it as lost.
+    A swapped disk would look like a new one, so the gateway would treat the copies on it as lost. `stores` are the
+    nodes' folders.
     """
     for store, other in itertools.permutations(filter(_lacks_identity, stores), 2):
         if os.path.isfile(store.parent / other.name / "identity.json"):  # noqa: PTH113 - never raises
@@ -112,7 +113,7 @@ def check_not_swapped(stores: Sequence[Path]) -> None:
 
 
 def empty_disks(export_point: Path | None) -> list[Disk]:
-    """Return the mounted disks that have nothing on them, and so were probably prepared for a node."""
+    """Return the mounted disks that are empty, and so were probably prepared for a node."""
     free, _ = _free_disks(_folders(()), export_point)
     return [disk for disk in free if not disk.is_system and _is_empty(disk.folder)]
 
@@ -120,10 +121,10 @@ def empty_disks(export_point: Path | None) -> list[Disk]:
 def ask(
     answer: Callable[[str, str, str], str], earlier: Sequence[NewNode], export_point: Path | None, *, default: Default
 ) -> list[NewNode]:
-    """List the disks, and return the new nodes for those that the operator chooses. Raises: SetupFailed.
+    """List the disks, and return new nodes for the ones the admin chooses. Raises: SetupFailed.
 
-    `answer(flag, question, default)` gives the value. `earlier` are the nodes that a recovery takes over. The disk at
-    `export_point` has the nightly export, so it isn't offered.
+    `answer(flag, question, default)` returns the admin's choice. `earlier` lists the nodes adopted by a recovery. The
+    disk at `export_point` is used for the nightly export, so it isn't offered.
     """
     folders = _folders(earlier)
     taken = _disks_at(folders.values())
@@ -143,7 +144,7 @@ def ask(
 
 
 def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
-    """Return the nodes whose folders an earlier machine or system has left on the disks, if they fit this kit."""
+    """Return the nodes that a previous machine or OS left on the disks, if they match this recovery kit."""
     usable, _ = _look()
     places = [*(disk.folder for disk in usable if not disk.is_system), CARRIED_OVER]
     known = node.installed()
@@ -158,7 +159,7 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
         if not cluster_id:
             print(render.printable(tr("Warning: skipping {folder} because it can't be read.", folder=store)))
             continue
-        # du goes on after an error, and still prints the total of what it could read.
+        # du continues after an error, and still prints the total for what it could read.
         usage = machine.attempt("du", "-sxB1", str(store))
         stored_bytes = int(next(iter(usage.stdout.split()), 0))
         is_damaged = usage.returncode != 0
@@ -174,7 +175,7 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
 
 
 def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
-    """Accept the copies that the disks allow, on a drive that sells nothing."""
+    """Set `accepted_copies` to what the disks allow, on a server that doesn't sell storage."""
     config = settings.load([])
     if config.site.sells or not new or not (is_new_drive or config.cluster.accepted_copies):
         return
@@ -183,7 +184,7 @@ def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive
 
 
 def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
-    """Plan the folders and services of the new nodes, and bring those of the earlier ones up to date."""
+    """Plan the folders and services for the new nodes, and update those of the existing nodes."""
     known = node.installed()
     check_not_swapped([store for store in map(node.disk_of, known) if store])
     replaced_folders = replaced()
@@ -194,7 +195,7 @@ def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
         else:
             fstab.plan_changed_uuid(plan, disks.mount_of(_folder_of(node_id)))
         node.plan_disk(plan, node_id, node.disk_of(node_id))
-    # `upgrade` renews these nodes together with the gateway. The choice is one for all nodes of a machine.
+    # `upgrade` updates these nodes along with the gateway. All nodes on a machine share this setting.
     upgrades = next((values[UPGRADES] for values in known.values() if UPGRADES in values), "no")
     for one in new:
         capacity_gb = f"{float(one.disk.capacity_gb) + one.stored_bytes / GIB:.1f}"
@@ -205,7 +206,7 @@ def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
             _plan_mounting(plan, one.disk.folder)
             node.plan_disk(plan, one.node_id, store)
         if one.cluster_id:
-            # The services' user may have another number on this machine.
+            # The service user may have a different UID on this machine.
             words = tr("use the existing chunks in {folder}", folder=store)
             run = machine.attempt if one.is_damaged else machine.run
             plan.add(words, partial(run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
@@ -217,14 +218,14 @@ def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
 
 
 def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False) -> None:
-    """Let each local node join unless it has, and start it. Raises: SetupFailed if a new disk can't store a chunk.
+    """Join each local node if needed, and start it. Raises: SetupFailed if a new disk can't store a chunk.
 
-    A broken disk of an earlier run or an earlier machine is only a warning. `only_earlier` leaves out the nodes without
-    chunks, which must not join the empty database of a recovery.
+    A broken disk from a previous run or machine only causes a warning. `only_earlier` skips nodes that have no chunks,
+    because they must not join the empty database during a recovery.
     """
     cluster_ids = {one.node_id: one.cluster_id for one in new}
     known = installed()
-    # A node that the operator has disabled stays so, unless all are, as after `uninstall`.
+    # Nodes that the admin disabled stay disabled, unless all of them are, as after `uninstall`.
     has_enabled = any(map(node.is_enabled, known.keys() - cluster_ids.keys()))
     for node_id, values in known.items():
         is_empty = cluster_ids.get(node_id) == ""
@@ -251,13 +252,13 @@ def _start_node(config: Config, node_id: str, values: dict[str, str], cluster_id
 
 
 def check_drive(config: Config, *, is_recovery: bool) -> bool:
-    """Store a file and read it back. Raises: SetupFailed.
+    """Store a test file and read it back. Raises: SetupFailed.
 
-    Return False without a check if the drive still needs more nodes for its copies.
+    Skip the test and return False if the server doesn't have enough nodes for its copies yet.
     """
     needed_count = config.cluster.accepted_copies or config.cluster.replication_factor
     if is_recovery and config.cluster.accepted_copies:
-        # A family may have recovered from the one disk that is left, and must be able to store files on it.
+        # A family may have recovered from their only surviving disk, and must be able to store files on it.
         needed_count = 1
     if len(installed()) < needed_count:
         return False
@@ -277,9 +278,9 @@ def check_drive(config: Config, *, is_recovery: bool) -> bool:
 
 
 def _code(config: Config, node_id: str, cluster_id: str) -> str:
-    """Return a join code that leads to the gateway on this machine, whatever its public address is.
+    """Return a join code that points to the gateway on this machine, regardless of its public address.
 
-    `cluster_id` replaces that of an empty database, which takes the ID of the first node that has chunks.
+    `cluster_id` overrides the cluster ID of an empty database, which adopts the ID of the first node that has chunks.
     """
     code = join_code.decoded(machine.own("certs", "invite", node_id))
     with as_user():
@@ -297,7 +298,7 @@ def _folder_of(node_id: str) -> Path:
 
 
 def _folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
-    """Return the disk's folder for each node that this machine has or takes over."""
+    """Return the disk folder of each node that this machine has or is adopting, by node ID."""
     folders = {node_id: _folder_of(node_id) for node_id in node.installed()}
     return folders | {one.node_id: one.disk.folder for one in earlier}
 
@@ -307,7 +308,7 @@ def _disks_at(folders: Iterable[Path]) -> list[Disk]:
 
 
 def _free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[Disk], list[str]]:
-    """Do as `_look`, but without the disks that are in use."""
+    """Return the same as `_look`, excluding disks that are already in use."""
     usable, remarks = _look(skipped=export_point)
     unused = (disk for disk in usable if disk.folder not in folders.values())
     return disks.apart(unused, _disks_at(folders.values())), remarks
@@ -317,7 +318,7 @@ def _lacks_identity(store: Path) -> bool:
     try:
         (store / "identity.json").stat()
     except OSError as error:
-        # Any other error comes from a failing disk.
+        # Any other error means the disk is failing.
         return isinstance(error, FileNotFoundError)
     return False
 
@@ -330,7 +331,7 @@ def _is_empty(folder: Path) -> bool:
 
 
 def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
-    """Return the file systems that a node can use, and a sentence for each disk that it cannot."""
+    """Return the file systems that a node can use, and a message explaining each unusable disk."""
     usable = [disks.at(disks.ROOT)]
     remarks = []
     for mount in disks.candidates():
@@ -339,7 +340,7 @@ def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
         try:
             usable.append(_checked(mount.point))
         except SetupFailed as error:
-            # A partition such as /home beside the system is no further disk.
+            # A partition on the system disk, such as /home, doesn't count as an additional disk.
             if disks.devices_of(mount).isdisjoint(usable[0].devices):
                 remarks.append(tr("Unavailable: {reason}.", reason=error.reason))
     remarks += [
@@ -350,7 +351,7 @@ def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
 
 
 def _checked(folder: Path) -> Disk:
-    """Return the disk of a folder. Raises: SetupFailed if a node cannot use it."""
+    """Return the disk that a folder is on. Raises: SetupFailed if a node can't use it."""
     if folder == disks.ROOT:
         return disks.at(folder)
     node.check_folder(folder)
@@ -387,7 +388,7 @@ def _check_apart(chosen: Sequence[Disk], taken: Sequence[Disk]) -> None:
 
 
 def _named(chosen: Sequence[Disk], used_ids: set[str]) -> list[NewNode]:
-    """Name the nodes, the largest first. The folders of an earlier drive on these disks stay untouched."""
+    """Assign node IDs, largest disk first. Folders from a previous installation are left untouched."""
     earlier = [store for disk in chosen for store in sorted(disk.folder.glob(f"{node.STORE}*"))]
     for store in earlier:
         print(
@@ -443,7 +444,7 @@ def _announce_disks(plan: machine.Plan, new: Sequence[NewNode], replaced_folders
 
 
 def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
-    """Plan that a disk which was mounted by hand returns after a restart, or else warn that it does not."""
+    """Plan to mount a manually mounted disk at boot, or warn if that isn't possible."""
     mount = disks.mount_of(folder)
     if not fstab.plan_mount(plan, mount):
         print(
@@ -457,7 +458,7 @@ def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
 
 
 def _plan_replaced_disk(plan: machine.Plan, node_id: str) -> None:
-    """Check the disk as any new one, and plan that the next boot mounts it. Raises: SetupFailed."""
+    """Check a replacement disk like any new disk, and plan to mount it at boot. Raises: SetupFailed."""
     folder = _folder_of(node_id)
     others = [other for other_id, other in _folders(()).items() if other_id != node_id]
     _check_apart([_checked(folder)], _disks_at(others))

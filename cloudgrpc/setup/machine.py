@@ -1,4 +1,6 @@
-"""Change this machine: packages, the user, the program, files and services. Every step can be repeated."""
+"""Make changes to this machine: packages, the service user, the program, files and services. Every step is
+idempotent.
+"""
 
 from __future__ import annotations
 
@@ -42,10 +44,10 @@ RELEASES = Releases(PROGRAM.parents[1])
 
 
 def check() -> None:
-    """Check that this is Debian or Ubuntu with systemd, that root runs `setup`, and that services can run this program.
+    """Check that `setup` is running as root on Debian or Ubuntu with systemd, and can install this program.
 
-    A frozen executable can always be installed. Any other copy must be the `cloudgrpc` script, with its Python and code
-    outside the folders in HIDDEN, which systemd's sandbox hides from the services. Raises: SetupFailed.
+    A frozen executable can always be installed. Any other copy must be the `cloudgrpc` script, and its interpreter and
+    code must be outside the folders in `HIDDEN`, which systemd's sandbox hides from the services. Raises: SetupFailed.
     """
     if not (shutil.which("systemctl") and shutil.which("apt-get")):
         raise SetupFailed(
@@ -66,9 +68,9 @@ def check() -> None:
 
 @dataclass
 class Plan:
-    """The changes that the machine needs, each with its technical description.
+    """The changes to make to this machine, each with a technical description.
 
-    `summary` says in plain words what they mean for the admin, and `results` what has changed once they're applied.
+    `summary` explains them to the admin in plain language, and `results` says what has changed once they're applied.
     """
 
     steps: list[tuple[str, Callable[[], object]]] = field(default_factory=list)
@@ -85,7 +87,7 @@ class Plan:
         self.steps.append((words, step))
 
     def file(self, path: Path, content: str, *, is_private: bool = False, details: Sequence[str] = ()) -> None:
-        """Write a file unless it has this content. A private one belongs to the services' user."""
+        """Add a step to write a file, unless it's already up to date. Private files belong to the service user."""
         if read(path) != content:
             words = "\n    ".join([tr("write {path}", path=path), *details])
             self.add(words, partial(write, path, content.encode(), is_private=is_private))
@@ -99,12 +101,12 @@ class Plan:
             self.package_names += names
 
     def optional_package(self, name: str, words: str) -> None:
-        """Install a package, but only warn of a failure, because a later `setup` must work without the internet."""
+        """Add a step to install a package, which only warns on failure so that `setup` can be rerun offline."""
         self.add(words, partial(_install_optional, name))
         self.package_names.append(name)
 
     def program(self) -> None:
-        """Add the services' user, and put this program where the units expect it."""
+        """Add steps to create the service user and install this program where the systemd units expect it."""
         if not (RECORDS.is_dir() and HOME.is_dir() and _has_user() and HOME.owner() == USER):
             self.add(tr("create the user {user} with the home folder {folder}", user=USER, folder=HOME), _create_user)
         if not is_installed():
@@ -114,9 +116,10 @@ class Plan:
             self.add(tr("create a link to CloudGrpc at {path}", path=ON_PATH), partial(ON_PATH.symlink_to, PROGRAM))
 
     def confirm(self, args: argparse.Namespace, later: Sequence[str] = (), *, is_brief: bool = False) -> bool:
-        """Show the changes, and return whether to make them. `later`: those that the caller makes itself.
+        """Show the changes and return whether to apply them.
 
-        `is_brief`: show only the summary, unless this is a dry run.
+        `later` lists additional changes that the caller makes itself. With `is_brief`, only the summary is shown,
+        unless this is a dry run.
         """
         lines = [*(words for words, _ in self.steps), *later]
         heading = tr("\nThis will:") if lines else tr("\nNo files need to be changed.")
@@ -135,7 +138,7 @@ class Plan:
 
 
 def note_begun(command: str) -> None:
-    """Let `doctor` report a command of this program as unfinished, until `note_finished`."""
+    """Mark a command as started, so that `doctor` reports it as unfinished until `note_finished` is called."""
     write(UNFINISHED[command], b"")
 
 
@@ -153,14 +156,14 @@ def read(path: Path) -> str:
 
 
 def write(path: Path, content: bytes, *, is_private: bool = False, is_rollback: bool = False) -> None:
-    """Replace a file atomically, with its final owner and mode. Raises: SetupFailed for an invalid system file.
+    """Replace a file atomically, with its final owner and mode already set.
 
-    A private file belongs to the services' user, and only that user can read it. Any other file is readable by all.
-    A rollback puts back an earlier version, so it's never rejected.
+    A private file is owned by the service user, and only that user can read it. Other files are world-readable. A
+    rollback restores a previous version, so it's never rejected. Raises: SetupFailed for an invalid system file.
     """
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     private_files.write(aside := path.with_name(f".{path.name}.new"), content)
-    # The file is changed through its descriptor, because the services' user can swap names in HOME.
+    # Use the file descriptor rather than the path, because the service user can swap files in `HOME`.
     with os.fdopen(os.open(aside, os.O_RDONLY | os.O_NOFOLLOW)) as file:
         if is_private:
             os.fchown(file.fileno(), *pwd.getpwnam(USER)[2:4])
@@ -176,10 +179,10 @@ def write(path: Path, content: bytes, *, is_private: bool = False, is_rollback: 
 
 
 def start(service: str, *inputs: Path, again: str = "restart", must_restart: bool = False) -> None:
-    """Start a service now and at every boot. Restart it if the program or its `inputs` changed since its last start.
+    """Enable and start a service, restarting it if the program or `inputs` changed since its last start.
 
-    `inputs` are files such as its settings and its unit. A record file keeps the release and their digest from the last
-    start. `again` is the command of systemctl for a restart, such as "reload-or-restart".
+    `inputs` are files such as the service's settings and unit. A record file stores the release and the digest of these
+    files as of the last start. `again` is the systemctl command used for restarting, such as "reload-or-restart".
     """
     facts = f"{release()} {digest(*inputs)}"
     record = RECORDS / service
@@ -192,7 +195,7 @@ def start(service: str, *inputs: Path, again: str = "restart", must_restart: boo
 
 
 def release() -> str:
-    """Return what tells this program from an earlier one. The record of a service begins with it."""
+    """Return a string that distinguishes this program from earlier ones. Each service's record starts with it."""
     return f"{__version__} {PROGRAM.stat().st_mtime_ns}"
 
 
@@ -215,19 +218,19 @@ def attempt(*words: str, **options: Any) -> subprocess.CompletedProcess[str]:
 
 
 def own(*words: str) -> str:
-    """Do as `run` for a command of this program, as the services' user."""
+    """Like `run`, but run a `cloudgrpc` command as the service user."""
     return run(str(PROGRAM), *words, **process_options())
 
 
 def ask_own(*words: str) -> str:
-    """Do as `own`, but return the output whatever the exit code is."""
+    """Like `own`, but return the output regardless of the exit code."""
     return attempt(str(PROGRAM), *words, **process_options()).stdout
 
 
 def wait_for(message: str, look: Callable[[], T], patience_s: float) -> T:
-    """Call `look` every second, and return its first true result, or its last one after `patience_s`.
+    """Call `look` every second until it returns a truthy value or `patience_s` elapses.
 
-    `message` is shown only if the first call fails. A timeout raises nothing.
+    Return the last result; a timeout doesn't raise. `message` is only shown if the first result is falsy.
     """
     deadline = time.monotonic() + patience_s
     if found := look():
@@ -241,7 +244,7 @@ def wait_for(message: str, look: Callable[[], T], patience_s: float) -> T:
 
 @contextmanager
 def showing(message: str) -> Iterator[None]:
-    """Say what is happening during the block. A terminal erases the line afterwards, and a log keeps it."""
+    """Show a status message during the block. It's erased afterwards in a terminal, but kept in a log."""
     if not (sys.stdout.isatty() and sys.stderr.isatty()):
         print(message, flush=True)
         yield
@@ -255,7 +258,7 @@ def showing(message: str) -> Iterator[None]:
 
 
 def wait_for_service(service: str, look: Callable[[], object], patience_s: float) -> bool:
-    """Do as `wait_for`, but give up when the service has ended."""
+    """Like `wait_for`, but give up early if the service stops."""
     wait_for(
         tr("Waiting for {program}…", program=service),
         lambda: look() or attempt("systemctl", "is-active", service).returncode,
@@ -265,7 +268,7 @@ def wait_for_service(service: str, look: Callable[[], object], patience_s: float
 
 
 def nodes() -> dict[str, int]:
-    """Return the services of this machine's nodes, with their ports."""
+    """Return the port of each enabled node on this machine, by service name."""
     files = {f"cloudgrpc-node@{path.stem}.service": path for path in sorted(RECORDS.parent.glob("*.env"))}
     return {name: int(dotenv_values(path).get("PORT") or 0) for name, path in files.items() if is_enabled(name)}
 
@@ -278,22 +281,22 @@ def is_enabled(service: str) -> bool:
     return (UNITS / "multi-user.target.wants" / service).is_symlink()
 
 
-# The result is cached, because a switch changes where the links lead.
+# Cached, because switching releases changes where the symlinks point.
 @cache
 def own_release() -> Path:
     return _release_of(Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]))
 
 
 def is_installed() -> bool:
-    """Return whether the services start this program."""
+    """Return whether this program is the release that the services run."""
     return PROGRAM.is_symlink() and RELEASES.linked() == RELEASES.folder_for(own_release())
 
 
 def add_release(source: Path) -> Path:
-    """Install a release, with the files beside it that boxes fetch. Return its folder.
+    """Install a release without making it the current one, and return its folder.
 
-    Boxes are storage nodes on other machines. The gateway offers them the archives and wheels of this version from the
-    folder OFFERED, so that they can install and upgrade. The release does not become the current one.
+    Any archives and wheels of the same version next to `source` are copied to the `OFFERED` folder. The gateway serves
+    them to remote nodes, which download them to install and upgrade.
     """
     (offered := RELEASES.add(source) / OFFERED).mkdir(exist_ok=True)
     version = [*source.name.split("-"), __version__][1]
@@ -305,7 +308,7 @@ def add_release(source: Path) -> Path:
 
 
 def adopt_program(otherwise: Path) -> Path:
-    """Return the current release. First make one of a program that pip or an earlier `setup` put in its place."""
+    """Return the current release, first converting a program installed by pip or an older `setup` into one."""
     RELEASES.switch(folder := RELEASES.add(_release_of(PROGRAM)) if PROGRAM.exists() else otherwise)
     return folder
 
@@ -329,7 +332,7 @@ def _create_user() -> None:
 
 def install_packages(names: Sequence[str]) -> None:
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    # apt waits for its lock, because a new server is often still updating itself.
+    # Make apt wait for its lock, because a new server is often still installing updates.
     patience = "DPkg::Lock::Timeout=300"
     with showing(tr("Installing {names}…", names=", ".join(names))):
         run("apt-get", "update", env=environment)

@@ -1,6 +1,6 @@
-"""Find a port of the mail server that the hosting company does not block.
+"""Find a mail server port that the hosting provider doesn't block.
 
-Many companies block the usual ports against spam, so mail relays also listen on unusual ones.
+Many providers block the standard ports to prevent spam, so mail relays also listen on alternative ports.
 """
 
 from __future__ import annotations
@@ -13,23 +13,23 @@ from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.terminal.language import tr
 
-# This is how each port encrypts. If several are open, the first one is chosen.
+# The encryption method for each port, in order of preference.
 SECURITY = {465: "ssl", 587: "starttls", 2525: "starttls", 2465: "ssl", 2587: "starttls"}
 PLAIN_PORT = 25
 CONNECT_S = 6.0
 
 
 def security_of(host: str, port: int) -> str:
-    """Return the value of `[mail] security` for a port. Only mail that stays on this machine goes unencrypted."""
+    """Return the `[mail] security` value for a port. Only email that stays on this machine is unencrypted."""
     if port == PLAIN_PORT and is_this_machine(host):
         return "none"
     return SECURITY.get(port, "starttls")
 
 
 def reachable(host: str, port: int) -> int:
-    """Return this port if the mail server takes connections there, or else the first open one of the usual others.
+    """Return `port` if the mail server is reachable on it, or else the first open alternative port.
 
-    A server on this machine is not tried. Raises: SetupFailed.
+    A mail server on this machine isn't checked. Raises: SetupFailed.
     """
     if is_this_machine(host) or _is_open(host, port):
         return port
@@ -42,7 +42,7 @@ def reachable(host: str, port: int) -> int:
         ),
         flush=True,
     )
-    # A blocked port answers nothing, so all are tried at once.
+    # A blocked port never responds, so try all ports concurrently.
     with ThreadPoolExecutor(len(others)) as pool:
         for other, is_open in zip(others, pool.map(partial(_is_open, host), others), strict=True):
             if is_open:

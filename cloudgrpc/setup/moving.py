@@ -1,6 +1,7 @@
-"""`cloudgrpc move`: stop this server's drive, and say how a new server takes it over.
+"""The `cloudgrpc move` command: make this server read-only and explain how to move it to a new machine.
 
-The gateway does the work, in `actions/database/moving.py`. This command adds what needs root: a fresh recovery kit.
+The gateway does the actual work, in `actions/database/moving.py`. This command adds the part that needs root: writing a
+fresh recovery kit.
 """
 
 from __future__ import annotations
@@ -52,8 +53,8 @@ def _begin(args: argparse.Namespace) -> None:
 
 
 def _steps_with_disks(config: Config, backup: str) -> list[str]:
-    """Return the steps for a machine whose nodes reach only its own gateway, so that their disks must move too."""
-    # The new machine has no `cloudgrpc` yet, but each data disk does.
+    """Return the steps for a machine with local nodes, whose disks must move as they can't reach another gateway."""
+    # `cloudgrpc` isn't installed on the new machine yet, but each data disk has a copy.
     stores = [store for store in map(node.disk_of, local_nodes.installed()) if store]
     copies = [store.parent / heirs_note.PROGRAM_FOLDER / NAME for store in stores]
     program = next(filter(os.path.isfile, copies), NAME)
@@ -88,7 +89,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
 
 
 def _next_steps(names: str, backup: str) -> list[str]:
-    # A server that has nodes of its own still holds chunks after the move.
+    # A server that runs its own nodes still stores chunks after the move.
     if machine.nodes():
         last = tr(
             "  4. KEEP the old server until its nodes are drained, because they still store files. Once the new "

@@ -1,6 +1,6 @@
-"""Prove that a new or replaced disk works, by storing a chunk on its node and reading it back.
+"""Verify that a new or replaced disk works by storing a chunk on its node and reading it back.
 
-A test upload can't show this, because it also succeeds if only the other disks take a copy.
+A test upload isn't enough, because it succeeds even if the replicas only go to other disks.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ JOIN_S = 60.0
 
 
 def mark_untested(node_id: str) -> None:
-    """Make each run of `setup` test this node's disk, until one succeeds."""
+    """Mark a node's disk so that every `setup` run tests it until a test passes."""
     machine.write(_marker(node_id), b"")
 
 
@@ -43,8 +43,8 @@ def is_untested(node_id: str) -> bool:
 
 
 def check(node_id: str, port: int, folder: Path) -> None:
-    """Test the node that listens on this port, with its disk at `folder`. Raises: SetupFailed."""
-    # `setup` forks again and again, which isn't safe in a process that has used gRPC.
+    """Test the node that listens on `port` and whose disk is at `folder`. Raises: SetupFailed."""
+    # Use a child process, because `setup` forks repeatedly, which isn't safe in a process that has used gRPC.
     with (
         machine.showing(tr("Testing the disk at {folder}…", folder=folder)),
         ProcessPoolExecutor(1, mp_context=multiprocessing.get_context("fork")) as child,
@@ -56,7 +56,7 @@ def check(node_id: str, port: int, folder: Path) -> None:
 
 
 def _find_fault(node_id: str, port: int) -> str:
-    # The settings name their files relative to this folder.
+    # Paths in the settings are relative to this folder.
     os.chdir(HOME)
     try:
         config = settings_file.installed()
@@ -82,7 +82,7 @@ async def _store_and_read(config: Config, node_id: str, port: int) -> None:
     )
     chunk = Chunk.of_parts(secrets.token_hex(16), [os.urandom(CHUNK_BYTES)])
     try:
-        # The gateway accepts a replaced disk only once it counts the old one as offline.
+        # The gateway only accepts a replacement disk once it considers the old one offline.
         await _put_when_joined(store, chunk, JOIN_S + 2 * config.cluster.offline_after_s)
         await store.get(chunk.chunk_id)
         await store.delete([chunk.chunk_id])

@@ -1,4 +1,4 @@
-"""Offer a nightly export to a further disk, and install the timer of systemd that runs it."""
+"""Offer a nightly export to a separate disk, and install the systemd timer that runs it."""
 
 from __future__ import annotations
 
@@ -32,18 +32,19 @@ if TYPE_CHECKING:
 SERVICE = "cloudgrpc-export.service"
 TIMER = "cloudgrpc-export.timer"
 
-# This file has the two paths of the Destination. It outlasts `uninstall`, and only root can change it.
+# The file that stores the two paths of the `Destination`. It survives `uninstall`, and only root can change it.
 RECORD = RECORDS / "nightly-export"
 
-# The user who owns the copy. Release 0.6.0 can't read a third line in RECORD.
+# The file that names the export's owner. It's separate because release 0.6.0 can't read a third line in `RECORD`.
 OWNER_RECORD = RECORDS / "nightly-export-owner"
 
-# This line in .env takes the folder into the recovery kit. It's no setting, because 0.6.0 would reject an unknown one.
+# The .env variable that gets the export folder into the recovery kit. It isn't a setting, because release 0.6.0 would
+# reject an unknown setting.
 VARIABLE = "NIGHTLY_EXPORT_FOLDER"
 
 NTFS_PACKAGE = "ntfs-3g"
 
-# These characters have no special meaning in a unit.
+# Characters that have no special meaning in a systemd unit.
 PLAIN_PATH = re.compile(r"[\w /.@+-]+")
 
 
@@ -67,7 +68,7 @@ def command(destination: Destination) -> str:
 
 
 def with_folder(dotenv: str, destination: Destination | None) -> str:
-    """Return the text of .env with the export's folder, or without it if there is no export."""
+    """Return the .env text with the export folder set, or removed if there's no export."""
     if _folder_in(dotenv) == (str(destination.folder) if destination else None):
         return dotenv
     lines = [line for line in dotenv.splitlines() if not line.startswith(f"{VARIABLE}=")]
@@ -77,7 +78,7 @@ def with_folder(dotenv: str, destination: Destination | None) -> str:
 
 
 def find_earlier(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str | None:
-    """Return the folder to which the lost server exported, if its copy is there again."""
+    """Return the lost server's export folder, if that export is available on this machine."""
     folder = _folder_in(dotenv)
     if not (folder and _has_export(Path(folder))):
         return None
@@ -89,7 +90,7 @@ def find_earlier(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str |
 
 
 def remind() -> None:
-    """Warn if the server had a nightly export before its recovery, and has none now."""
+    """Warn if the server had a nightly export before it was recovered, but doesn't have one now."""
     folder = _folder_in(machine.read(HOME / ".env"))
     if folder and not installed():
         warning = tr(
@@ -103,14 +104,14 @@ def remind() -> None:
 
 
 def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> Destination | None:
-    """Return where the export goes, or None for no export. Raises: SetupFailed."""
+    """Ask for the export destination, and return it, or None for no export. Raises: SetupFailed."""
     present = installed()
     question = tr("Folder on another disk for a nightly, unencrypted export of all files (- for none)")
     typed = answer("export_to", question, str(present.folder) if present else "")
     if not typed:
         return None
     folder = Path(typed).resolve()
-    # The disk of an earlier choice may be in its drawer now.
+    # Skip the checks, because the disk that was chosen earlier may be unplugged right now.
     if present and folder == present.folder:
         return present
     _check(folder, new_nodes)
@@ -118,7 +119,10 @@ def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.
 
 
 def add_steps(plan: machine.Plan, config: Config, destination: Destination | None, *, is_chosen: bool) -> None:
-    """`is_chosen`: the destination was named in this run, so the disk that is mounted there now is the right one."""
+    """Add the steps that set up, update or turn off the nightly export.
+
+    `is_chosen` means the destination was specified in this run, so the disk currently mounted there is the right one.
+    """
     _plan_ntfs_driver(plan, config, destination)
     if destination is None:
         if installed():
@@ -149,7 +153,7 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
 
 
 def start(config: Config) -> None:
-    """Start the timer if there is one, and tell the gateway whether to expect exports."""
+    """Start the timer if an export is configured, and tell the gateway whether to expect exports."""
     destination = installed()
     data_folder = HOME / config.data.folder
     with as_user():
@@ -163,7 +167,7 @@ def start(config: Config) -> None:
 
 
 def consequences_of_switch(program: Path, destination: Destination | None) -> list[str]:
-    """Return the line for an upgrade's plan if that program cannot export. Its gateway would not warn of that."""
+    """Return a line for the upgrade plan if `program` can't export, because its gateway wouldn't warn about it."""
     if destination is None or machine.attempt(str(program), "export", "--help").returncode == 0:
         return []
     return [
@@ -205,7 +209,7 @@ def _has_export(folder: Path) -> bool:
 
 
 def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:
-    """Return the user who ran `sudo` when the export was set up. Without one, the copy belongs to root."""
+    """Return the user who ran `sudo` when the export was set up, or root if there wasn't one."""
     names = [machine.read(OWNER_RECORD), os.environ.get("SUDO_USER", "")]
     for name in reversed(names) if is_new else names:
         with suppress(KeyError):
@@ -215,7 +219,7 @@ def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:
 
 
 def plan_handover(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) -> None:
-    """Plan to hand over a folder that belongs to root. The export itself hands over all that it creates."""
+    """Plan to give a root-owned folder to `owner`. The export itself sets the owner of everything it creates."""
     try:
         is_roots = folder.lstat().st_uid == 0
     except OSError:
@@ -227,21 +231,22 @@ def plan_handover(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) ->
 
 
 def _hand_over(folder: Path, owner: pwd.struct_passwd) -> None:
-    """Change only what an export has written, because the folder may be a whole disk with other backups on it."""
+    """Change the owner of exported files only, because the folder may be a whole disk with other backups on it."""
     chown = ("chown", "--from=0", "-h", f"{owner.pw_uid}:{owner.pw_gid}")
     if _has_export(folder):
         accounts = [file for file in folder.glob("*@*.json") if os.path.lexists(file.with_suffix(""))]
         own_folders = (schedule.STATE_FOLDER, schedule.EARLIER_FOLDER, schedule.INCOMPLETE_FOLDER)
         for entry in [*accounts, *(file.with_suffix("") for file in accounts), *map(folder.joinpath, own_folders)]:
             machine.attempt(*chown, "-RP", str(entry))
-    # The folder itself comes last, so an interrupted run is repeated.
+    # Change the folder itself last, so that an interrupted run is retried.
     machine.attempt(*chown, str(folder))
 
 
 def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destination | None) -> None:
-    """Plan the driver without which Debian 12 can't mount NTFS.
+    """Plan to install the driver that Debian 12 needs to mount NTFS.
 
-    A family gets it in advance, because they must mount their export disk before any command of ours sees it.
+    Servers that don't sell storage get it in advance, because the admin has to mount the export disk before any of our
+    commands can see it.
     """
     has_ntfs = destination is not None and disks.mount_of(destination.folder).kind in {"ntfs", "ntfs3"}
     if (has_ntfs or not config.site.sells) and not shutil.which("mount.ntfs"):
@@ -251,7 +256,7 @@ def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destinati
 
 
 def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int, int]) -> None:
-    """Plan that the export can mount its disk after a restart or a stay in the drawer, or warn that it cannot."""
+    """Plan to let the export mount its disk after a reboot or after being unplugged, or warn that it can't."""
     if not fstab.plan_mount(plan, mount, owner_ids if owner_ids[0] else None):
         print(
             tr(

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 UNIT = "cloudgrpc-node@.service"
 DATA = HOME / "cloudgrpc-data"
-# The folder of a node has this name, followed by its ID.
+# The prefix of a node's folder name, which is followed by the node ID.
 STORE = "node_storage_"
 SYSTEM_FOLDERS = frozenset({"/", "/media", "/mnt", "/opt", "/run", "/srv", "/usr", "/var", "/var/lib"})
 FIRST_PORT = 9001
@@ -52,10 +52,10 @@ CONNECT_S = 20.0
 
 
 def set_up(args: argparse.Namespace) -> None:
-    """Add the node of a join code, and bring every node of this machine up to date.
+    """Add the node named in a join code, and update every node on this machine.
 
-    `known` has the environment variables of each node's service, by node ID. The flags for folder and capacity apply to
-    the joining node, or to the only one. If a code was given, only a failed start of its node is an error. Raises:
+    `known` maps each node ID to its service's environment variables. The folder and capacity flags apply to the joining
+    node, or to the only node. If a join code was given, only that node's failure to start is an error. Raises:
     SetupFailed, JoinCodeUnreadable.
     """
     known = installed()
@@ -91,7 +91,7 @@ def set_up(args: argparse.Namespace) -> None:
     plan.apply()
     if code:
         join(node_id, known[node_id], code)
-    # A node that its holder has disabled stays so, unless all are.
+    # A node that its owner has disabled stays disabled, unless all the nodes are disabled.
     names = [name for name in known if is_enabled(name) or (code and name == node_id)] or known
     faults = _start_all(settings.load(), {name: known[name] for name in names})
     if upgrades == "yes":
@@ -107,7 +107,7 @@ def set_up(args: argparse.Namespace) -> None:
 
 
 def _start_all(config: Config, nodes: dict[str, dict[str, str]]) -> dict[str, str]:
-    """Start the nodes with these variables, and return what went wrong, by node ID."""
+    """Start the nodes, given their environment variables, and return any errors by node ID."""
     faults = {}
     for node_id, values in nodes.items():
         if fault := start(node_id, int(values["PORT"])):
@@ -145,17 +145,17 @@ def has_joined(node_id: str) -> bool:
 
 def _code(args: argparse.Namespace, nodes: int) -> str:
     if args.join or not nodes:
-        # An empty input becomes a space, so that it is reported as an invalid code.
+        # Turn empty input into a space, so that it's reported as an invalid code.
         return joining.read_code(args.join or "-") or " "
     return joining.read_code("-").strip() if nodes > 1 and not sys.stdin.isatty() else ""
 
 
 def _check_code(code: JoinCode, gateways: str) -> str:
-    """Return the ID of the code's node, after checking that this machine can reach the gateway's port for nodes.
+    """Check that this machine can reach the gateway's cluster port, and return the join code's node ID.
 
-    A code works only once, and joining uses another port. So a blocked port must be found before the code is spent.
-    `gateways` is the setting `[node] gateways`, which replaces the code's address and skips the check. Raises:
-    JoinCodeUnreadable, SetupFailed.
+    A join code can only be used once, and joining uses a different port, so a blocked port must be detected before the
+    code is used up. `gateways` is the `[node] gateways` setting, which overrides the code's address and skips the
+    check. Raises: JoinCodeUnreadable, SetupFailed.
     """
     if not NODE_ID.match(code.node_id):
         raise JoinCodeUnreadable(reason=tr("it doesn't contain a node ID"))
@@ -175,7 +175,7 @@ def _check_code(code: JoinCode, gateways: str) -> str:
 
 
 def _plan_chosen_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str, values: dict[str, str]) -> None:
-    """Plan the disk that the operator chooses, and put its capacity into `values`, the variables of the service."""
+    """Plan to use the disk the admin chooses, and set its capacity in `values`, the service's environment."""
     disk = _disk(args, DATA / f"{STORE}{node_id}", disk_of(node_id))
     plan_disk(plan, node_id, disk)
     earlier = values.get("CAPACITY_GB", "")
@@ -189,27 +189,30 @@ def _plan_chosen_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str
 
 
 def plan_disk(plan: machine.Plan, node_id: str, disk: Path | None) -> None:
-    """Plan that a node keeps its chunks in the folder `disk`. With None, it uses the data folder, which needs no step.
+    """Plan to store a node's chunks in the folder `disk`.
 
-    The node's folder in the data folder becomes a link to the disk, and a drop-in file lets the service write there.
+    The node's folder in the data folder becomes a symlink to the disk, and a drop-in file lets the service write there.
+    If `disk` is None, the node uses the data folder and no steps are needed.
     """
     if disk is None:
         return
     store = DATA / f"{STORE}{node_id}"
-    # A replaced disk lacks the folder, so it is created again, but never below an empty mount point.
+    # A replacement disk doesn't have the folder, so recreate it, but never under an empty mount point.
     if not (store.is_symlink() and os.path.isdir(disk)) and not missing_mount(disk.parent):  # noqa: PTH112 - never raises
         plan.add(tr("store chunks in {disk}", disk=disk), partial(_link, store, disk))
     plan.file(_drop_in(node_id), drop_in_text(disk))
 
 
 def drop_in_text(disk: Path) -> str:
-    """Return the part of a node's unit that concerns its folder on a disk.
+    """Return the systemd drop-in that gives a node access to its folder on a disk.
 
-    The unit asks for the mounts, but does not require them, because systemd would never start it after one has timed
-    out. The dash lets it start without the folder. The node then waits, and the later mount reaches its sandbox.
+    The unit wants the mounts rather than requiring them, because otherwise systemd would never start it after a mount
+    timed out. The "-" prefix lets the service start without the folder. The node then waits, and the mount propagates
+    into its sandbox later.
 
-    A disk that is mounted while systemd builds that sandbox would become read-only in it. So the possible mount points,
-    which exist before the disk does, are writable too. They have their own line, because `disk_of` reads the first.
+    A disk that's mounted while systemd is building the sandbox would be read-only inside it. To prevent this, the
+    possible mount points, which exist before the disk is mounted, are also made writable. They're on a separate line
+    because `disk_of` reads the first one.
     """
     mounts = " ".join(disks.mount_unit(folder) for folder in disk.parents[:-1])
     points = [disk.parent, *(folder for folder in disk.parent.parents if str(folder) not in SYSTEM_FOLDERS)]
@@ -219,32 +222,35 @@ def drop_in_text(disk: Path) -> str:
 
 def disk_of(node_id: str) -> Path | None:
     """Return a node's folder on its own disk, or None if it uses the data folder."""
-    # The services' user can change the link, so root trusts only its own file.
+    # The service user can change the symlink, so root only trusts the drop-in file, which it owns.
     found = re.search(r"(?m)^ReadWritePaths=-?(.+)", machine.read(_drop_in(node_id)))
     return Path(found[1]) if found else None
 
 
 def add_units(plan: machine.Plan) -> None:
-    """Plan to write this release's form of the nodes' unit and of their drop-in files."""
+    """Plan to write this release's version of the node unit and its drop-in files."""
     plan.unit(UNIT)
     for path, text in drop_ins().items():
         plan.file(path, text)
 
 
 def drop_ins() -> dict[Path, str]:
-    """Return the drop-in file of each node that has its own disk, with the text that this release gives it."""
+    """Return this release's drop-in text for each node that has its own disk, by file path."""
     return {_drop_in(node_id): drop_in_text(disk) for node_id in installed() if (disk := disk_of(node_id))}
 
 
 def missing_mount(folder: Path) -> Path | None:
-    """Return the mount point above a folder at which a disk is expected, by /etc/fstab or by a node, but absent."""
+    """Return the mount point above `folder` where /etc/fstab or a node expects a disk that isn't mounted."""
     with as_user():
         awaited = own_disk.unmounted(DATA)
     return disks.missing_mount(folder) or next((point for point in awaited if folder.is_relative_to(point)), None)
 
 
 def _upgrades(args: argparse.Namespace, earlier: set[str]) -> str:
-    """Return the holder's choice. It is one for the machine, because its nodes run as one user."""
+    """Return whether the owner allows upgrades ("yes" or "no").
+
+    The choice applies to the whole machine, because all its nodes run as the same user.
+    """
     if args.upgrades or earlier - {""}:
         return args.upgrades or ("no" if "no" in earlier else "yes")
     is_asking = not args.yes and terminal.can_ask()
@@ -254,10 +260,10 @@ def _upgrades(args: argparse.Namespace, earlier: set[str]) -> str:
 
 
 def start(node_id: str, port: int) -> str:
-    """Start a node's service, wait until it listens on its port, and return what went wrong, or "".
+    """Start a node's service and wait until it's listening. Return an error message, or "" on success.
 
-    A node without a certificate has not joined yet. A running node is restarted only if the program or one of the given
-    files has changed, or if its disk was replaced or mounted again.
+    A node without a certificate hasn't joined yet. A running node is only restarted if the program or one of its
+    configuration files has changed, or if its disk was replaced or remounted.
     """
     if not has_joined(node_id):
         return tr(
@@ -284,14 +290,14 @@ def start(node_id: str, port: int) -> str:
 
 
 def _is_unlocked(disk: Path) -> bool:
-    """Return whether no node has this folder open. A running node then still has the disk that was there before."""
+    """Return whether no node has locked this folder, which means a running node is still using the old disk."""
     try:
         with as_user(), (disk / "lock").open("rb") as lock:
             fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except FileNotFoundError:
         return True
     except OSError:
-        # Either the node has the lock, or the disk has failed, and a restart wouldn't help.
+        # Either the node has the lock, or the disk has failed and a restart wouldn't help.
         return False
     return True
 
@@ -306,7 +312,10 @@ def _announce(node_id: str) -> None:
 
 
 def _report_started(config: Config, node_id: str, values: dict[str, str]) -> None:
-    """Say that a node runs only if it can reach its gateway. It keeps trying, so a silent gateway is no error."""
+    """Report that a node is running, or warn if it can't reach its gateway.
+
+    An unreachable gateway isn't an error, because the node keeps retrying.
+    """
     with as_user():
         joined = read_joined(DATA / "certs")
     places = rpc.places(config.node.gateways) if config.node.gateways else []
@@ -326,7 +335,7 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
 
 
 def _fault_of_port(host: str, port: int) -> str:
-    """Return why this machine cannot connect to a port, or ""."""
+    """Return the reason this machine can't connect to a port, or "" if it can."""
     try:
         socket.create_connection((host.strip("[]"), port), CONNECT_S).close()
     except OSError as error:
@@ -353,10 +362,10 @@ def first_values(known: dict[str, dict[str, str]]) -> dict[str, str]:
 
 
 def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path | None:
-    """Return the node's folder on the disk that the operator chooses, or None to use the data folder.
+    """Return the node's folder on the disk that the admin chooses, or None to use the data folder.
 
-    `store` is the node's folder in the data folder, and `earlier` is its disk from an earlier `setup`. A node
-    that has a place already cannot change it, because its chunks would stay behind. Raises: SetupFailed.
+    `store` is the node's folder in the data folder, and `earlier` is its disk from a previous `setup`. A node that
+    already has a storage location can't change it, because its chunks would be left behind. Raises: SetupFailed.
     """
     folder = args.folder
     if folder is None and not (args.yes or earlier or store.exists()) and terminal.can_ask():
@@ -376,7 +385,7 @@ def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path |
 
 
 def check_folder(folder: Path) -> None:
-    """Check that the services' user can enter a disk's folder, and systemd does not hide it. Raises: SetupFailed."""
+    """Check that the service user can enter a disk's folder and systemd doesn't hide it. Raises: SetupFailed."""
     if point := missing_mount(folder):
         raise SetupFailed(reason=tr("nothing is mounted at {mount_point}; mount the disk first", mount_point=point))
     if not folder.is_dir() or not str(folder).replace("/", "").replace("-", "").replace("_", "").isalnum():
@@ -385,7 +394,7 @@ def check_folder(folder: Path) -> None:
                 "{folder} must be an existing folder with only letters, numbers, - and _ in its path", folder=folder
             )
         )
-    # Before the first `setup`, the services' user does not exist yet.
+    # The service user doesn't exist before the first `setup`.
     user = USER if RECORDS.is_dir() else "nobody"
     is_closed = machine.attempt(
         "test", "-x", str(folder), user=user, group=getpwnam(user).pw_gid, extra_groups=[]
@@ -400,9 +409,9 @@ def check_folder(folder: Path) -> None:
 
 
 def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
-    """Return the node's capacity in GB as text: from the flag, from the operator's answer, or the default.
+    """Return the node's capacity in GB, as a string, from the flag, the admin's answer or the default.
 
-    The default is `earlier`, the value of the last `setup`, or else 90 % of the free space at `folder`. Raises:
+    The default is `earlier`, the value from the previous `setup`, or else 90% of the free space at `folder`. Raises:
     SetupFailed.
     """
     default = earlier or f"{max(1, int(shutil.disk_usage(folder).free * SHARE_OF_FREE / GIB))}"
@@ -427,11 +436,11 @@ def _link(store: Path, disk: Path) -> None:
 
 
 def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = False) -> None:
-    """Run the node in the foreground until the gateway has registered it, so that its errors show here.
+    """Run the node in the foreground until the gateway registers it, so that any errors are visible.
 
-    The node keeps the certificate that it gets, and is then stopped, so that the caller can start it as a service.
-    `values` are the variables of that service. The code goes through standard input, because other users can read a
-    program's arguments. With `is_quiet`, the node's output appears only after a failure. Raises: SetupFailed.
+    The node saves the certificate it receives and is then stopped, so that the caller can start it as a service.
+    `values` are that service's environment variables. The join code is passed on standard input, because other users
+    can see a process's arguments. With `is_quiet`, the node's output is only shown on failure. Raises: SetupFailed.
     """
     command = [str(PROGRAM), "node", node_id, values["PORT"], values["CAPACITY_GB"], *values["OPTIONS"].split()]
     machine.attempt("systemctl", "stop", service := _service(node_id))
@@ -454,7 +463,7 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
             node.terminate()
     for line in held_back:
         print(render.printable(line.rstrip()))
-    # The node ran before, and its certificate is still there.
+    # If the node has run before, it still has its certificate, so start it again.
     if has_run(node_id):
         machine.attempt("systemctl", "start", service)
     raise SetupFailed(reason=tr("the node couldn't join the cluster; see the output above for details"))

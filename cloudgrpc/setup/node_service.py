@@ -1,10 +1,10 @@
-"""Run the node of a service, and upgrade it on the gateway's orders.
+"""Run a node as a service, and upgrade it when the gateway tells it to.
 
-The service always starts the program that root installed, which hands over to the release that the node has kept.
-Such releases belong to the services' user, and nothing else starts them.
+The service always starts the program that root installed, which then executes the release that the node has kept. Kept
+releases belong to the service user, and nothing else starts them.
 
-A new release is tried as a child process. If it ends without being kept, or the machine loses power, the earlier
-release runs again. `core.nodes.upgrades` explains the orders and reports.
+A new release is tested in a child process. If the child exits without being kept, or the machine loses power, the
+previous release runs again. See `core.nodes.upgrades` for the orders and reports.
 """
 
 from __future__ import annotations
@@ -33,38 +33,40 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# One release starts another with these environment variables, so they can never change.
-# This is set for the release that the node has kept, so that it does not hand over again.
+# These environment variables are passed from one release to another, so their names must never change.
+#
+# Set for the kept release, so that it doesn't execute itself again.
 KEPT = "NODE_KEPT"
-# This is the folder of the release on trial, and is set only for that release.
+# The folder of the release being tested. Only set for that release.
 TRIAL = "NODE_TRIAL"
-# This says why the last trial failed, so that the earlier release can report it.
+# The reason the last test run failed, for the previous release to report.
 FAILURE = "NODE_FAILURE"
 
-# The download, its unpacked copy and the installed release need this much together.
+# The total space needed for the download, its unpacked copy and the installed release.
 NEEDED_MB = 600
 MAX_REASON_CHARS = 200
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
-    """Run the node, or hand over to its kept release. Try a new release when the gateway orders it.
+    """Run the node or execute its kept release, and test a new release when the gateway orders it.
 
-    The kept release is the last one that passed its trial. Handing over replaces this process. The environment says
-    whether this process is that release, or one on trial, and why the last trial failed. After a trial, the installed
-    program starts again, and hands over to whichever release is kept by then.
+    The kept release is the last one that passed its test run. Executing it replaces this process. Environment variables
+    say whether this process is the kept release or one being tested, and why the last test run failed. After a test
+    run, the installed program starts again and executes whichever release is now kept.
     """
-    # What the server sends must never run as root.
+    # Code sent by the server must never run as root.
     is_allowed = os.environ[UPGRADES] == "yes" and os.geteuid() != 0
     is_kept_release = bool(os.environ.pop(KEPT, ""))
     trial_folder = os.environ.pop(TRIAL, "")
     failure = os.environ.pop(FAILURE, "")
 
-    # The folder is named after the installed program's time. So when root installs another one, no release is kept.
+    # The folder is named after the installed program's mtime, so when root installs another program, there's no kept
+    # release.
     releases = Releases(HOME / "upgrades" / args.node_id / str(PROGRAM.stat().st_mtime_ns))
     if is_allowed and not is_kept_release and not trial_folder:
         _hand_over_to_kept(releases, failure)
 
-    # This import is slow, and a process that hands over does not need it.
+    # This import is slow, and isn't needed if the process executes another release.
     from cloudgrpc.servers.node import role
 
     stage = _first_stage(is_allowed=is_allowed, is_on_trial=bool(trial_folder), has_failed=bool(failure))
@@ -78,10 +80,10 @@ def run(config: Config, args: argparse.Namespace) -> None:
 
 
 def _hand_over_to_kept(releases: Releases, failure: str) -> None:
-    """Replace this process by the kept release. Return if there is none, or if it cannot be started."""
+    """Replace this process with the kept release. Return if there isn't one or it can't be started."""
     kept = releases.linked()
     if kept is not None:
-        # For example, the system may have lost the Python of that release.
+        # This can fail if, for example, that release's Python is no longer installed.
         with suppress(OSError):
             _become(kept / NAME, {KEPT: "yes", FAILURE: failure})
 
@@ -95,7 +97,10 @@ def _first_stage(*, is_allowed: bool, is_on_trial: bool, has_failed: bool) -> st
 
 
 class NodeUpgrader:
-    """Follow the gateway's orders while the node serves. `folder`: of the release that is ready, or on trial."""
+    """Follows the gateway's upgrade orders while the node is running.
+
+    `folder` is the folder of the release that's ready or being tested.
+    """
 
     def __init__(self, releases: Releases, report: Report, folder: Path) -> None:
         self.report = report
@@ -113,7 +118,7 @@ class NodeUpgrader:
         self._heard.set()
 
     async def run(self) -> None:
-        """Follow each order, and return when the node must stop: before a trial, and at its end."""
+        """Follow each order, and return when the node has to stop: before a test run, or at the end of one."""
         must_stop = False
         while not must_stop:
             await self._heard.wait()
@@ -126,21 +131,21 @@ class NodeUpgrader:
                 await self._rest()
 
     def _follow_on_trial(self, order: Order) -> bool:
-        """Return whether the trial is over. It goes on while the gateway repeats its order to switch."""
+        """Return whether the test run is over. It continues as long as the gateway repeats its order to switch."""
         if order.step == rules.KEEP:
             self._releases.switch(self.folder)
         return order.step != rules.SWITCH
 
     async def _follow(self, order: Order) -> bool:
-        """Fetch the ordered version if that is not done yet. Return whether to stop and try it.
+        """Download the ordered version if necessary, and return whether the node should stop to test it.
 
-        This only sets `may_switch`. The trial itself begins after the node has stopped. A node whose upgrade has
-        failed, or whose holder refuses upgrades, does nothing.
+        This only sets `may_switch`; the test run starts after the node has stopped. Nothing happens if the node's
+        upgrade has failed or its owner doesn't allow upgrades.
         """
         self._is_tidy = False
         stage = self.report.stage
         if stage in {rules.ALLOWED, rules.READY} and order.version != self._fetched_version:
-            # Heartbeats go on during the download, and must not call the node ready.
+            # Heartbeats continue during the download, and mustn't report the node as ready.
             self.report = Report(stage=rules.ALLOWED)
             self._fetched_version = order.version
             self.report = await self._fetch(order.command)
@@ -149,7 +154,7 @@ class NodeUpgrader:
         return self.may_switch
 
     async def _rest(self) -> None:
-        """Forget the last upgrade, because the gateway orders nothing. It has recorded any failure by now."""
+        """Reset the upgrade state when the gateway has no orders. By now, it has recorded any failure."""
         is_refused = self.report.stage == rules.REFUSED
         self.report = Report(stage=rules.REFUSED if is_refused else rules.ALLOWED)
         self._fetched_version = ""
@@ -158,16 +163,16 @@ class NodeUpgrader:
             self._is_tidy = True
 
     async def _fetch(self, command: str) -> Report:
-        """Download and install a release, without running it. Return the report of the result.
+        """Download and install a release without running it, and return a report of the result.
 
-        `command` is the gateway's shell line that downloads the installing script and verifies its checksum. A failure
-        becomes a FAILED report, which the next heartbeat carries to the gateway.
+        `command` is the shell command from the gateway that downloads the install script and verifies its checksum. A
+        failure produces a FAILED report, which is sent to the gateway with the next heartbeat.
         """
         try:
             self._downloads.mkdir(parents=True, exist_ok=True)
             if shutil.disk_usage(self._downloads).free < NEEDED_MB * 1_000_000:
                 return _failed(f"{NEEDED_MB} MB of free space is required in {HOME}")
-            # The script verifies what it downloads, and names it by the link "release".
+            # The script verifies its download and points the symlink "release" at it.
             script = f"{command} && exec sh {SCRIPT} --fetch"
             shell = await asyncio.create_subprocess_shell(script, cwd=self._downloads, stderr=subprocess.PIPE)
             _, errors = await shell.communicate()
@@ -181,7 +186,7 @@ class NodeUpgrader:
         return Report(stage=rules.READY)
 
     def _tidy(self) -> None:
-        """Delete the downloads, the releases from before root installed this program, and those that were not kept."""
+        """Delete downloads, releases that weren't kept, and releases from before root installed this program."""
         for folder in self._releases.root.parent.glob("*"):
             if folder != self._releases.root:
                 shutil.rmtree(folder, ignore_errors=True)
@@ -190,13 +195,13 @@ class NodeUpgrader:
 
 
 def _try(folder: Path, patience_s: float) -> str:
-    """Run the release in `folder` as this node, in a child process, until it ends or `patience_s` have passed.
+    """Run the release in `folder` as this node in a child process, until it exits or `patience_s` elapses.
 
-    The child also ends after a successful trial. So the returned sentence always describes a failure, and the caller
-    reports it only if the child has not made its release the kept one.
+    The returned message always describes a failure. The child also exits after a successful test run, so the caller
+    only reports the message if the child didn't make itself the kept release.
     """
     command = [str(folder / NAME), *sys.argv[1:], "--exit-with-parent"]
-    # The child stops when its input ends. The pipe's other end stays open for as long as this program runs.
+    # The child exits when its standard input closes. The pipe's write end stays open as long as this program runs.
     lifeline, _ = os.pipe()
     try:
         done = subprocess.run(  # noqa: S603 - the holder has allowed upgrades from the server
@@ -215,13 +220,13 @@ def _try(folder: Path, patience_s: float) -> str:
 
 
 def _become(program: Path, variables: dict[str, str]) -> NoReturn:
-    """Replace this process by another program with the same arguments."""
+    """Replace this process with another program, passing the same arguments."""
     sys.stdout.flush()
     os.execve(program, [str(program), *sys.argv[1:]], _environment(variables))  # noqa: S606
 
 
 def _environment(variables: dict[str, str]) -> dict[str, str]:
-    # Without the last variable, another release's executable would use the libraries of this one.
+    # Without PYINSTALLER_RESET_ENVIRONMENT, another release's executable would use this release's libraries.
     return {**os.environ, **variables, "PYINSTALLER_RESET_ENVIRONMENT": "1"}
 
 
@@ -231,7 +236,7 @@ def _failed(reason: str) -> Report:
 
 
 def _last_line(output: bytes) -> str:
-    """Return the end of a program's errors, in a form that fits into a report and into an environment variable."""
+    """Return the last line of error output, made safe for a report or an environment variable."""
     text = output.decode(errors="replace").replace("\0", "").strip()
     last_line = text.rpartition("\n")[2]
     return last_line[:MAX_REASON_CHARS] or "no error message"

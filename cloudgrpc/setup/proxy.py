@@ -1,6 +1,6 @@
-"""Add the drive's global options to a Caddyfile, and keep all else that an operator wrote in it.
+"""Add CloudGrpc's global options to a Caddyfile, preserving everything the admin has written in it.
 
-Caddy takes some options only for the whole machine, so they cannot go into the drive's own site file.
+Some Caddy options can only be set globally, so they can't go in CloudGrpc's own site file.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from pathlib import Path
 RESTART_FILE = Path("/etc/systemd/system/caddy.service.d/cloudgrpc.conf")
 RESTART = "[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nRestart=always\nRestartSec=5\n"
 
-# Each key is the words that begin an option, and its value is the rest. An option that the Caddyfile already has stays.
+# Each option's opening words, mapped to the rest of its text. Options already in the Caddyfile are left unchanged.
 OPTIONS = {
     "servers": """{
 		# HTTP/3 takes five times the CPU.
@@ -33,21 +33,21 @@ OPTIONS = {
 	}""",
 }
 
-# The block of global options is a bare "{" with only blank lines and comments before it. This matches up to the end of
-# that brace's line.
+# The global options block is a bare "{" preceded only by blank lines and comments. This matches up to the end of that
+# brace's line.
 GLOBAL_BLOCK_OPENING = re.compile(r"(?:\s|#.*+)*+\{(?=\s).*\n")
 
-# Debian's package serves a welcome page on port 80 with this block. Only its comments may differ.
+# The block that Debian's package uses to serve a welcome page on port 80. Only its comments may differ.
 WELCOME_PAGE = re.compile(r"(?m)^:80 \{(?:\s|#.*+)*+root \* /usr/share/caddy(?:\s|#.*+)*+file_server(?:\s|#.*+)*+\}\n?")
 
 
 def without_welcome_page(text: str) -> str:
-    """Return a Caddyfile that leaves port 80 to the drive, or to the program that has it already."""
+    """Remove the welcome page, leaving port 80 to CloudGrpc or to the program that's already using it."""
     return WELCOME_PAGE.sub("", text)
 
 
 def with_options(text: str) -> str:
-    """Return a Caddyfile with `OPTIONS` in its block of global options, which must come first."""
+    """Return the Caddyfile with `OPTIONS` added to its global options block, which must come first."""
     missing = "".join(f"\t{name} {body}\n" for name, body in OPTIONS.items() if not _has_option(text, name))
     if not missing:
         return text

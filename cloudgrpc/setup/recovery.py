@@ -1,4 +1,4 @@
-"""Bring a lost drive back from its recovery kit and the backups on its nodes."""
+"""Recover a lost server from its recovery kit and the backups on its nodes."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ from cloudgrpc.trust import secrets_backup
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-# `setup` gives such names to the nodes on the server's own disks.
+# The IDs that `setup` gives to nodes on the server's own disks.
 LOCAL_NODE_ID = re.compile(r"local\d+")
 
 NODES_S = 180
 COMPARING_S = 3600
 
-# While an old server answers, a node may keep its connection to it for this long.
+# If the old server is still responding, a node may stay connected to it for this long.
 ARRIVAL_S = rpc.CONNECTION_S + NODES_S
 
 
 class MissingNodes:
-    """Decides whether a recovery waits for a node that hasn't connected, or goes on without it.
+    """Decides whether a recovery should wait for a node that hasn't connected, or continue without it.
 
-    `lost_ids`: the nodes that are lost for good. `local_ids`: those that are running on this machine.
-    `is_asking`: the admin can answer questions.
+    `lost_ids` are the nodes that are permanently lost, and `local_ids` are the nodes running on this machine.
+    `is_asking` is whether the admin can be prompted.
     """
 
     def __init__(self, lost_ids: Iterable[str], local_ids: Iterable[str], *, is_asking: bool) -> None:
@@ -48,7 +48,7 @@ class MissingNodes:
         return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
 
     def are_lost(self, node_ids: Iterable[str], made_at: str) -> bool:
-        """Return whether all these nodes are lost for good, and ask if that's unknown. `made_at`: the backup's time."""
+        """Return whether all these nodes are permanently lost, asking if necessary. `made_at` is the backup time."""
         for node_id in sorted(set(node_ids) - self.lost_ids):
             if not self.is_asking:
                 return False
@@ -73,9 +73,9 @@ def status() -> dict[str, Any]:
 
 
 def restore_secrets(kit: dict[str, bytes]) -> None:
-    """Restore the secrets of a kit, unless the machine has others. Raises: SetupFailed."""
+    """Restore the secrets from a recovery kit, unless the machine has different ones. Raises: SetupFailed."""
     secrets = {name: content for name, content in kit.items() if name not in secrets_backup.SETTINGS}
-    # The kit is copied to a place where the services' user can read it.
+    # Copy the kit to a location that the service user can read.
     copy = HOME / "restored.kit"
     machine.write(copy, secrets_backup.archive_of(secrets), is_private=True)
     try:
@@ -85,11 +85,13 @@ def restore_secrets(kit: dict[str, bytes]) -> None:
 
 
 def restore_drive(moved: str | None, missing: MissingNodes) -> None:
-    """Restore the newest backup, or that of a move, and open the drive. Skip what is done. Raises: SetupFailed.
+    """Restore the latest backup, or the final backup of a move, and make the server writable.
 
-    The backups lie on the nodes, so these must connect first. `moved` is the name of the last backup that `cloudgrpc
-    move` made on the old server, or None after a loss.
-    `machine.own` and `_admin` run commands of this program as the services' user.
+    Steps that are already done are skipped. The backups are stored on the nodes, so the nodes have to connect first.
+    `moved` is the name of the final backup that `cloudgrpc move` made on the old server, or None if the server was
+    lost. Raises: SetupFailed.
+
+    `machine.own` and `_admin` run `cloudgrpc` commands as the service user.
     """
     if not machine.wait_for(tr("Waiting for the nodes…"), lambda: _admin("--nodes"), ARRIVAL_S):
         raise SetupFailed(
@@ -140,13 +142,13 @@ def _restore_newest(missing: MissingNodes) -> None:
 
 
 def _open(moved: str | None, missing: MissingNodes) -> None:
-    """Let the restored, read-only drive accept changes again, once its nodes were compared with the backup.
+    """Make the restored, read-only server writable once its nodes have been compared with the backup.
 
-    `moved` is the name of the backup of a planned move, or None after a loss. `later_chunks` counts the chunks of files
-    that were stored after the backup. Opening loses those files, so an operator must confirm it. Without one,
-    the drive stays read-only. Raises: SetupFailed.
+    `moved` is the name of the backup for a planned move, or None if the server was lost. `later_chunks` counts the
+    chunks of files stored after the backup. Allowing writes loses those files, so an admin has to confirm it; otherwise
+    the server stays read-only. Raises: SetupFailed.
     """
-    # A restore marks every node offline, and the comparison waits only for those that are online.
+    # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(
         tr("Waiting for the nodes to reconnect…"),
         lambda: status()["can_write"] if moved else not missing.may_arrive(_offline()),
@@ -178,7 +180,7 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
     may_open = not is_losing or (
         missing.is_asking and terminal.confirm_change(tr("Is the old server permanently lost?"))
     )
-    # After a move nothing is missing, so the drive need not wait for any node or payment.
+    # Nothing is missing after a move, so there's no need to wait for any node or payment.
     force = ["--force"] if moved or (may_open and _waits_only_for_lost_nodes(found, missing)) else []
     if may_open and machine.wait_for(
         tr("Waiting for the server to accept changes…"), lambda: _admin("reconcile", "--open", "--yes", *force), 30
@@ -207,13 +209,13 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
 
 
 def _waits_only_for_lost_nodes(found: dict[str, Any], missing: MissingNodes) -> bool:
-    """Return whether only lost nodes keep the drive from opening. `found` is the output of `admin reconcile`."""
+    """Return whether only lost nodes are keeping the server read-only. `found` is `admin reconcile` output."""
     unchecked_ids = found.get("nodes_waiting")
     if not unchecked_ids or not missing.are_lost(set(unchecked_ids) & _offline(), found["backup_made_at"]):
         return False
 
     def is_rest_checked() -> bool:
-        # --force would skip the comparison of the payments, too.
+        # --force would also skip reconciling the payments.
         progress = _admin("reconcile")
         return (
             bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids

@@ -1,4 +1,4 @@
-"""Ask the operator for the drive's country, propose its currency and time zone, and save them in `[site]`."""
+"""Ask the admin for the server's country, suggest its currency and time zone, and save them in `[site]`."""
 
 import os
 from collections.abc import Callable
@@ -11,9 +11,10 @@ from cloudgrpc.terminal.language import tr
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
-    """Ask the three questions. `answer(flag, question, default)` gives the value. Raises: SetupFailed.
+    """Ask for the country, currency and time zone. `answer(flag, question, default)` supplies each value.
 
-    Only a new country proposes its currency and time zone, so that a later run keeps what the operator chose.
+    The country's currency and time zone are only suggested when the country changes, so that a rerun keeps the admin's
+    choices. Raises: SetupFailed.
     """
     site = settings.load([]).site
     country = countries.find(answer("country", tr("Country you sell in (name or code)"), site.country))
@@ -42,14 +43,17 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
 
 
 def take_system_zone(settings: SettingsFile) -> None:
-    """Use this machine's time zone for a drive that is not asked for its country."""
+    """Default to this machine's time zone when `setup` doesn't ask for a country."""
     time_zone = os.path.realpath("/etc/localtime").partition("/zoneinfo/")[2]
     if time_zone and locales.is_zone(time_zone):
         settings.put_missing("site", time_zone=time_zone)
 
 
 def _check_prices_are_new(settings: SettingsFile) -> None:
-    """Refuse another currency beside the prices of an earlier run, which would be read in it. Raises: SetupFailed."""
+    """Reject a currency change if prices from an earlier run would be read in the new currency.
+
+    Raises: SetupFailed.
+    """
     is_set_in_this_run = any(line.startswith("[payments] tiers") for line in settings.changes())
     if settings.has("payments", "tiers") and not is_set_in_this_run:
         raise SetupFailed(

@@ -1,11 +1,11 @@
-"""Keep each release of the program in a folder of its own, and switch between them by replacing a link atomically.
+"""Store each release in its own folder, and switch between releases by atomically replacing a symlink.
 
-    ROOT/releases/DIGEST/cloudgrpc   a release, in a folder that is named after its content
-    ROOT/current, ROOT/previous      links to such folders
-    ROOT/bin/cloudgrpc               a link to current/cloudgrpc, which the services start
+    ROOT/releases/DIGEST/cloudgrpc   a release, in a folder named after a digest of its contents
+    ROOT/current, ROOT/previous      symlinks to release folders
+    ROOT/bin/cloudgrpc               a symlink to current/cloudgrpc, which the services run
 
-A folder is complete if it has the file `cloudgrpc`. That name appears last, when all else is on the disk, and is
-deleted first. So a crash never leaves a link to half a release.
+A release folder is complete if it contains the file `cloudgrpc`. That file appears last, once everything else is on
+disk, and is deleted first, so a crash never leaves a symlink to a partial release.
 """
 
 from __future__ import annotations
@@ -25,40 +25,40 @@ from cloudgrpc.trust import private_files
 if TYPE_CHECKING:
     from pathlib import Path
 
-# A release has its program under the first name, and the files that boxes fetch in a folder with the second.
+# The names of a release's executable and of its folder of downloads for remote nodes.
 NAME = "cloudgrpc"
 OFFERED = "offered"
 
-# This file of a wheel lists the tested versions of its packages, with their digests.
+# The file in a wheel that lists the tested versions of its dependencies, with their hashes.
 LOCK = "cloudgrpc/setup/files/packages.txt"
 
-# The system's Python is asked, because a 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.
+# Ask the system's Python, because 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.
 REQUIRE_64_BITS = "import sys; sys.maxsize > 2**32 or sys.exit('it needs a 64-bit system, and this one has 32 bits')"
 
 
 @dataclass(frozen=True)
 class Releases:
-    """The releases under one folder.
+    """The releases installed under one root folder.
 
-    Every method can be repeated after a crash. They raise OSError, LocalFile and SetupFailed.
+    Every method is safe to retry after a crash, and may raise OSError, LocalFile or SetupFailed.
     """
 
     root: Path
 
     def linked(self, name: str = "current") -> Path | None:
-        """Return the folder of the current release, or of the "previous" one. Return None if there is none."""
+        """Return the folder of the "current" or "previous" release, or None if there isn't one."""
         link = self.root / name
         return link.readlink() if (link / NAME).exists() else None
 
     def folder_for(self, source: Path) -> Path:
-        """Return where `add` puts a release, or where it lies if it is installed already."""
+        """Return the folder that `add` would install a release in, or its own folder if it's already installed."""
         store = self.root / "releases"
         if source.is_relative_to(store):
             return store / source.relative_to(store).parts[0]
         return store / _digest_of(source)
 
     def add(self, source: Path) -> Path:
-        """Install a .tar.gz, its unpacked folder, a wheel or a single program. Return the folder. Run none of it."""
+        """Install a .tar.gz, an unpacked folder, a wheel or an executable without running it. Return its folder."""
         folder = self.folder_for(source)
         if (folder / NAME).exists():
             return folder
@@ -68,7 +68,7 @@ class Releases:
         staging.mkdir(parents=True)
         try:
             if source.suffix == ".whl":
-                # A virtual environment cannot be moved, so it is built in its final place.
+                # A virtual environment can't be moved, so build it in its final location.
                 _install_wheel(source, folder)
             else:
                 _unpack(source, staging)
@@ -78,23 +78,23 @@ class Releases:
         return folder
 
     def switch(self, folder: Path, previous: Path | None = None) -> None:
-        """Make a release the current one. Running processes keep theirs. `previous`: the one to go back to."""
+        """Make a release current, without affecting running processes. `previous` is the release to roll back to."""
         if previous:
             _link(self.root / "previous", previous)
         _link(self.root / "current", folder)
         _link(self.root / "bin" / NAME, self.root / "current" / NAME)
 
     def prune(self) -> None:
-        """Delete all releases but the current and the previous one."""
+        """Delete all releases except the current and previous ones."""
         kept = {self.linked(), self.linked("previous")}
         for folder in set(self.root.glob("releases/*")) - kept:
-            # Without its program, a half-deleted folder does not count as a release.
+            # Delete the executable first, so that a partly deleted folder doesn't count as a release.
             (folder / NAME).unlink(missing_ok=True)
             shutil.rmtree(folder)
 
 
 def _digest_of(source: Path) -> str:
-    """Return a short digest of a file, or of all files in a folder, which names the folder of that release.
+    """Return a short digest of a file, or of all the files in a folder, to use as the release's folder name.
 
     Releases look up each other's folders, so every release must compute the same digest.
     """
@@ -104,7 +104,7 @@ def _digest_of(source: Path) -> str:
         if not path.is_file():
             continue
         with path.open("rb") as file:
-            # pip writes the same script for each release, so only its time tells two installations apart.
+            # pip writes the same script for every release, so only its mtime distinguishes two installations.
             is_script = path == source and file.peek(2).startswith(b"#!")
             if is_script:
                 digest.update(str(path.stat().st_mtime_ns).encode())
@@ -113,7 +113,7 @@ def _digest_of(source: Path) -> str:
 
 
 def _install_wheel(wheel: Path, folder: Path) -> None:
-    """Install a wheel and its locked packages into a new virtual environment in the folder."""
+    """Install a wheel and its pinned dependencies into a new virtual environment in `folder`."""
     # Without -I, root would import modules from the current folder.
     _run("python3", "-I", "-c", REQUIRE_64_BITS)
     lock = _lock_of(wheel)
@@ -132,7 +132,7 @@ def _install_wheel(wheel: Path, folder: Path) -> None:
 
 
 def _lock_of(wheel: Path) -> bytes | None:
-    """Return the wheel's list of locked packages, or None for a release before 0.5.0, which has none."""
+    """Return the wheel's pinned dependencies, or None for releases before 0.5.0, which don't list them."""
     try:
         with zipfile.ZipFile(wheel) as archive:
             return archive.read(LOCK) if LOCK in archive.namelist() else None
@@ -141,10 +141,10 @@ def _lock_of(wheel: Path) -> bytes | None:
 
 
 def _unpack(source: Path, folder: Path) -> None:
-    """Put an archive, a folder or a single program into an empty folder, and flush it.
+    """Unpack an archive, or copy a folder or executable, into an empty folder and flush it to disk.
 
-    `os.sync` puts everything on the disk before the caller renames the folder into place, so that a crash leaves no
-    half release. Raises: SetupFailed if the result has no program.
+    `os.sync` runs before the caller renames the folder into place, so that a crash can't leave a partial release.
+    Raises: SetupFailed if the result has no executable.
     """
     if source.is_dir():
         shutil.copytree(source, folder, symlinks=True, dirs_exist_ok=True)
@@ -154,14 +154,14 @@ def _unpack(source: Path, folder: Path) -> None:
         shutil.copy2(source, folder / NAME)
     if not (folder / NAME).is_file():
         raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=source))
-    # The services' user must be able to run it.
+    # The service user must be able to run the program.
     for path in (folder, folder / NAME):
         path.chmod(0o755)
     os.sync()
 
 
 def _link(path: Path, target: Path) -> None:
-    """Create or replace a link in one step, by renaming a new one over it."""
+    """Create or replace a symlink atomically, by renaming a new one over it."""
     path.parent.mkdir(exist_ok=True)
     new_link = path.with_name(f".{path.name}.new")
     new_link.unlink(missing_ok=True)

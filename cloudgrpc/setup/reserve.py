@@ -1,6 +1,6 @@
-"""Keep the disk space that rolling an upgrade back needs, in ballast files that are deleted just before that.
+"""Reserve the disk space needed to roll back an upgrade, using ballast files that are deleted just before the rollback.
 
-Checking the free space beforehand is not enough, because the migration or another program may use it up.
+Checking the free space beforehand isn't enough, because the migration or another program could use it up.
 """
 
 from __future__ import annotations
@@ -18,23 +18,24 @@ from cloudgrpc.terminal.language import size_words, tr
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# A rollback writes the database, the links to the releases and the units. Each may be on another file system.
+# A rollback writes the database, the release symlinks and the units, each of which may be on a different file system.
 FOLDERS = (HOME, RELEASES.root, RECORDS.parent)
 FILE_NAME = "upgrade.reserve"
 
-# This holds the links and units, and the first writes of the services that start again.
+# Enough for the symlinks, the units and the first writes of the restarted services.
 BASE_BYTES = 16 << 20
 
-# A step that fails deletes what it has written, which may be a whole release. So a disk with less counts as full.
+# A disk with less free space than this counts as full, because a failed step deletes what it wrote, which may be a
+# whole release.
 FULL_BYTES = 256 << 20
 
 
 def hold(database_bytes: int) -> None:
-    """Allocate the reserve, with this many further bytes on the database's disk. Raises: OSError."""
+    """Allocate the reserved space, plus `database_bytes` on the database's disk. Raises: OSError."""
     release()
     for folder in FOLDERS:
         size_bytes = BASE_BYTES + database_bytes if folder == HOME else BASE_BYTES
-        # This mode follows no link that the services' user may have put there.
+        # Mode "x" doesn't follow a symlink that the service user may have put there.
         with (folder / FILE_NAME).open("xb") as file:
             os.posix_fallocate(file.fileno(), 0, size_bytes)
 
@@ -46,7 +47,7 @@ def release() -> None:
 
 @contextmanager
 def naming_full_disk() -> Iterator[None]:
-    """If the block fails while a disk is full, say so. The error itself often shows only a consequence."""
+    """Report a full disk if the block fails while one is full, as the error often shows only a symptom."""
     try:
         yield
     except (CloudError, OSError):

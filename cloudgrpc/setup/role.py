@@ -1,4 +1,4 @@
-"""Start `setup`, `upgrade` or `uninstall`."""
+"""The entry point for `setup`, `upgrade` and `uninstall`."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ OF_NODES = frozenset({"join", "folder", "capacity", "upgrades"})
 
 
 def run(_load: object, args: argparse.Namespace) -> int | None:
-    """Check the flags and the machine, and run the command that `args.role` names. Return its exit code, if any.
+    """Check the flags and the machine, then run the command in `args.role` and return its exit code, if any.
 
-    `args.part` is "node" for `setup node`. A flag for nodes is refused for a drive, and the other way round. Without a
-    terminal, the command needs --yes or --dry-run.
+    `args.part` is "node" for `setup node`. Node flags are rejected when setting up a server, and vice versa. Without a
+    terminal, --yes or --dry-run is required.
     """
     for flag, value in vars(args).items() if args.role == "setup" else ():
         if value is not None and flag not in OF_BOTH and (flag in OF_NODES) != bool(args.part):
@@ -34,9 +34,9 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
     if not args.dry_run:
         terminal.check_can_ask(args)
     machine.check()
-    # An upgrade or an uninstall may delete the release that runs it.
+    # An upgrade or uninstall may delete the release that's running it.
     language.preload()
-    # The services' user must be able to run what root installs.
+    # The service user must be able to run what root installs.
     os.umask(0o022)
     try:
         return {"setup": _set_up, "upgrade": upgrade.run, "uninstall": uninstall.run}[args.role](args)

@@ -1,4 +1,4 @@
-"""Ask whether the drive sells storage, and set who may join and how quotas are limited to match."""
+"""Ask whether the server sells storage, and configure sign-up and quotas accordingly."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def ask(answers: Answers, settings: SettingsFile, *, is_new: bool) -> None:
-    """Ask the question. Only a person with a new drive gets "no" as the default. Raises: SetupFailed."""
+    """Ask whether to sell storage. The default is only reset to "no" when setting up a new server interactively.
+
+    Raises: SetupFailed.
+    """
     sold = settings.load([]).site.sells
     has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
     is_open_question = is_new and answers.is_asking and not settings.has("site", "sells")
@@ -41,14 +44,17 @@ def ask(answers: Answers, settings: SettingsFile, *, is_new: bool) -> None:
 
 
 def _keep_chosen_quota(settings: SettingsFile) -> None:
-    """Name the mode if --set changes the quota in settings of release 0.5.0, where it could pass for a measured one."""
+    """Set `shared_space` explicitly if --set changes the quota in settings from release 0.5.0.
+
+    Otherwise, the admin's chosen quota could be mistaken for a measured one.
+    """
     saved = settings.saved().load([])
     if is_unnamed(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:
         settings.put("drive", shared_space=True)
 
 
 def _end_shared_quotas(settings: SettingsFile) -> None:
-    """Take back the quotas that suit a family. A value that --set has changed in this run stays."""
+    """Reset the quota settings meant for a family server, except for values that --set changed in this run."""
     saved = settings.saved().load([]).drive
     present = settings.load([]).drive
     if present.shared_space:

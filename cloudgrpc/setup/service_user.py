@@ -1,4 +1,4 @@
-"""Say where `setup` puts things, and run the program as the user of its services."""
+"""Define where `setup` installs things, and run the program as the service user."""
 
 from __future__ import annotations
 
@@ -22,34 +22,36 @@ USER = "cloudgrpc"
 HOME = Path("/var/lib/cloudgrpc")
 PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
 
-# This folder exists on a machine that `setup` manages.
+# A folder that exists on every machine managed by `setup`.
 RECORDS = Path("/etc/cloudgrpc/setup")
 
-# In the environment of a node's service, this variable is "yes" or "no".
+# A variable in a node service's environment, set to "yes" or "no".
 UPGRADES = "NODE_UPGRADES"
 
 OPERATORS_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
 HOME_VARIABLES = ("HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
 
-# These subcommands use files that the operator names, such as those on a USB disk, which may be open only to root.
+# Subcommands that use files specified by the admin, which may only be accessible to root (on a USB disk, for example).
 KEEPING_ROOT = frozenset({("secrets", "backup"), ("secrets", "restore"), ("secrets", "code"), ("admin", "import")})
 
 PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 
 
 def process_options() -> dict[str, Any]:
-    """Return the arguments with which `subprocess` starts a program as the services do."""
+    """Return the `subprocess` arguments that start a program the same way the services do."""
     return {"user": USER, "group": USER, "extra_groups": [], "cwd": HOME, "env": _environment(), "umask": 0o077}
 
 
 @contextmanager
 def as_user() -> Iterator[None]:
-    """During the block, let root act with the effective user and group of HOME's owner, the services' user.
+    """Switch root's effective user and group to the service user, the owner of `HOME`, during the block.
 
-    That user can replace any name in HOME by a link, so root must not follow such names with its own rights. A local
-    PostgreSQL also recognises the user this way. Nothing changes for other users, or if HOME does not exist.
+    The service user can replace any path in `HOME` with a symlink, so root mustn't follow those paths with its own
+    privileges. This is also how a local PostgreSQL identifies the user. Nothing happens if the caller isn't root or
+    `HOME` doesn't exist.
 
-    The home folder changes too, because that user cannot enter root's, and `~` must mean what it means to the services.
+    The home folder is switched too, because the service user can't enter root's home, and `~` must mean the same as it
+    does for the services.
     """
     if sys.platform == "win32" or os.geteuid() or not HOME.is_dir():
         yield
@@ -71,10 +73,10 @@ def as_user() -> Iterator[None]:
 
 @contextmanager
 def _importing_as_root() -> Iterator[None]:
-    """During the block, load modules with root's rights.
+    """Import modules with root privileges during the block.
 
-    `setup` usually runs from the operator's home folder, which the services' user cannot enter. Any call may import a
-    module there, if only a codec or a part of `cryptography`.
+    `setup` usually runs from the admin's home folder, which the service user can't enter. Any call might import a
+    module from there, even if it's just a codec or part of `cryptography`.
     """
     plain_import = builtins.__import__
 
@@ -96,7 +98,7 @@ def _importing_as_root() -> Iterator[None]:
 
 
 def means_installed_drive(args: argparse.Namespace) -> bool:
-    """Return whether root gave a command on a machine that `setup` manages, without naming another drive."""
+    """Return whether root ran a command on a machine managed by `setup`, without specifying another server."""
     if sys.platform == "win32":
         return False
     return os.geteuid() == 0 and _is_for_this_machine(args)
@@ -108,11 +110,11 @@ def _is_for_this_machine(args: argparse.Namespace) -> bool:
 
 
 def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
-    """Run the same command again as the services' user, if root gave it on a machine that `setup` manages.
+    """Rerun the command as the service user, if root ran it on a machine managed by `setup`.
 
-    So `sudo cloudgrpc admin` finds the drive's settings and secrets, and leaves no files that belong to root. On
-    success this never returns. It does nothing if the command names other settings, another data folder or another
-    gateway. A command of KEEPING_ROOT goes on as root instead, with an `args.invocation` that changes the user.
+    This lets `sudo cloudgrpc admin` find the server's settings and secrets without leaving root-owned files behind. On
+    success, this never returns. It does nothing if the command specifies its own settings, data folder or gateway.
+    Commands in `KEEPING_ROOT` continue as root instead, with an `args.invocation` that switches the user.
     """
     if sys.platform == "win32":
         return
@@ -136,8 +138,8 @@ def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
 
 
 def _enter_home() -> Invocation:
-    """Take the services' folder and environment, and so their settings, but keep the rights of root."""
-    # The settings are parsed as the services' user, who may not be allowed to read this copy of the program.
+    """Switch to the services' folder and environment, and therefore their settings, but keep root privileges."""
+    # The settings are parsed as the service user, who may not be allowed to read this copy of the program.
     for parser in ("tomllib", "cloudgrpc.config.env_file"):
         importlib.import_module(parser)
     owner = (int(os.environ.get("SUDO_UID", "0")), int(os.environ.get("SUDO_GID", "0")))
@@ -151,7 +153,7 @@ def _enter_home() -> Invocation:
 
 
 def _advise_sudo() -> None:
-    """Tell an ordinary user that her command does not see the drive of this machine."""
+    """Tell an unprivileged user that they need sudo to access the server on this machine."""
     advice = tr("To access the server on this machine, run the command with sudo.")
     print(advice, file=sys.stderr, flush=True)
 

@@ -1,4 +1,4 @@
-"""Change single settings in the text of a config.toml, and keep all else that an operator wrote."""
+"""Edit individual settings in a config.toml file, preserving everything else the admin has written."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ MAX_LISTED_CHANGES = 5
 
 
 class SettingsFile:
-    """`text`: "" begins with the explained defaults. `dotenv`: the text of the .env beside it."""
+    """The editable text of a config.toml file.
+
+    If `text` is empty, it starts from the documented defaults. `dotenv` is the text of the .env file next to it.
+    """
 
     def __init__(self, text: str, dotenv: str = "") -> None:
         self.text = text or defaults.FILE.read_text(encoding="utf-8")
@@ -51,7 +54,7 @@ class SettingsFile:
             wanted = before | {(section, key): value}
             if wanted == before:
                 continue
-            # An edit counts only if the services' own parser reads exactly this one change from it.
+            # Only accept an edit if the parser that the services use sees exactly this one change.
             with suppress(SettingsWrong, TOMLKitError, TypeError):
                 text = _with_value(self.text, section, key, value)
                 if _values(text) == wanted:
@@ -70,10 +73,10 @@ class SettingsFile:
         self.put(section, **{key: value for key, value in values.items() if not self.has(section, key)})
 
     def put_typed(self, assignments: Iterable[str]) -> None:
-        """Set what --set gives. Numbers, booleans and lists are JSON. Raises: UsageWrong, SettingsWrong.
+        """Apply the --set assignments. Numbers, booleans and lists are JSON. Raises: UsageWrong, SettingsWrong.
 
-        Each assignment is SECTION.KEY=VALUE. The type of the setting's default decides whether the value is read as
-        JSON. An invalid value is stored as text, and is reported when the settings are loaded.
+        Each assignment has the form SECTION.KEY=VALUE. The type of the setting's default determines whether the value
+        is parsed as JSON. An invalid value is stored as a string and reported when the settings are loaded.
         """
         for assignment in assignments:
             if not (parts := re.fullmatch(r"([a-z]+)\.([a-z_]+)=(.*)", assignment)):
@@ -85,10 +88,10 @@ class SettingsFile:
             self.put(section, **{key: value})
 
     def load(self, tolerated: list[str] | None = None) -> config.Config:
-        """Return the settings as the services will read them, by loading the unsaved text from a temporary folder.
+        """Return the settings as the services will see them, by loading the unsaved text from a temporary folder.
 
-        If `tolerated` is a list, faults are appended to it instead of raised. An error names the real folder instead of
-        the temporary one. Raises: SettingsWrong.
+        If `tolerated` is a list, errors are appended to it instead of being raised. Error messages refer to the real
+        folder rather than the temporary one. Raises: SettingsWrong.
         """
         with as_user(), tempfile.TemporaryDirectory() as name:
             folder = Path(name)
@@ -109,7 +112,7 @@ class SettingsFile:
         ]
 
     def change_summary(self) -> list[str]:
-        """Return the lines for the summary of a plan. The number of copies follows from the disks, so it's left out."""
+        """Return the lines for a plan's summary. The replica count is omitted, as it's derived from the disks."""
         changes = [line for line in self.changes() if not line.startswith("[cluster] accepted_copies")]
         if len(changes) > MAX_LISTED_CHANGES:
             return [trn("change {n} setting", "change {n} settings", len(changes))]
@@ -141,7 +144,7 @@ def _with_value(text: str, section: str, key: str, value: object) -> str:
 
 
 def _with_default_enabled(text: str, section: str, key: str) -> str:
-    """Remove the "# " before the default of a key that is not set, so that its value stands below its explanation."""
+    """Uncomment the default of an unset key, so that its value ends up below its explanation."""
     if (section, key) in _values(text):
         return text
     # Several sections may have a key of this name.
@@ -154,7 +157,7 @@ def _with_default_enabled(text: str, section: str, key: str) -> str:
 
 
 def _item(value: object) -> object:
-    """Return the value for tomlkit. A list of tables, such as the tiers, gets a line for each table."""
+    """Convert a value for tomlkit. A list of tables, such as the tiers, is written one table per line."""
     if isinstance(value, list):
         array = tomlkit.array()
         array.extend(map(_item, value))

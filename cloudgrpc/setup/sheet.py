@@ -1,4 +1,4 @@
-"""Give the operator her recovery code at the end of `setup`, and ask for it at a recovery."""
+"""Give the admin a recovery code at the end of `setup`, and ask for it during a recovery."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ DELIVERY_S = 45
 
 
 def offer(config: Config, *, is_asking: bool) -> None:
-    """Show a new code at the terminal, unless one is confirmed."""
+    """Show a new recovery code in the terminal, unless one has already been confirmed."""
     if not is_asking or has_code(config):
         return
     if hand_over(_at_home(config), Invocation(as_service=as_user)) and local_nodes.installed():
@@ -47,12 +47,12 @@ def remind(config: Config) -> None:
 
 
 def open_kit(place: Path) -> dict[str, bytes]:
-    """Return the lost server's keys and settings, from what --recover names. A sealed kit needs the recovery code."""
+    """Return the lost server's keys and settings from the --recover path. A sealed kit needs the recovery code."""
     if place is not OWN_DISKS:
         return recovery_kit.open_kit(place)
     places = [*(mount.point for mount in disks.candidates()), CARRIED_OVER]
     stores = [store for folder in places for store in folder.glob(f"{node.STORE}*")]
-    # Only if no disk has a node at its top is it worth searching through other files.
+    # Only search through other files if no disk has a node folder at its top level.
     return recovery_kit.open_newest(stores or [*MOUNT_FOLDERS, CARRIED_OVER, HOME])
 
 
@@ -67,5 +67,5 @@ def has_code(config: Config) -> bool:
 
 
 def _at_home(config: Config) -> Config:
-    """Return the settings with the services' data folder, because `setup` runs in another working folder."""
+    """Return the settings with an absolute data folder, because `setup` runs in a different working folder."""
     return replace(config, data=replace(config.data, folder=str(HOME / config.data.folder)))

@@ -1,14 +1,14 @@
-"""Switch all services of this machine to another release, or else leave them as they were.
+"""Switch all services on this machine to another release, or leave them as they were if that fails.
 
 A switch is a transaction with an undo journal:
 
-1. `_prepare` closes the drive, saves a snapshot of the database, reserves disk space, and writes JOURNAL.
-2. `_try` starts the other release out of the customers' reach, and checks it.
-3. Deleting JOURNAL commits the switch.
-4. `settle` rolls everything back if JOURNAL still exists, and opens the drive in either case.
+1. `_prepare` takes the server offline, snapshots the database, reserves disk space and writes `JOURNAL`.
+2. `_try` starts the target release where customers can't reach it, and runs a smoke test.
+3. Deleting `JOURNAL` commits the switch.
+4. `settle` rolls everything back if `JOURNAL` still exists, and brings the server online either way.
 
-The service GUARD runs `settle` if this process is killed, and after a power failure. Releases read each other's JOURNAL
-and LEFT_FILES, so these never change.
+The `GUARD` service runs `settle` if this process is killed or the power fails. Releases read each other's `JOURNAL` and
+`LEFT_FILES`, so these must never change.
 """
 
 from __future__ import annotations
@@ -39,60 +39,63 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-# A backup in this folder serves `--back`, until the gateway deletes it. The snapshot exists only during an upgrade.
+# Backups in this folder are used by `--back` until the gateway deletes them. The snapshot only exists during an
+# upgrade.
 BACKUPS = HOME / UPGRADE_BACKUPS
 SNAPSHOT = BACKUPS / "snapshot"
 
 JOURNAL = RECORDS.parent / "upgrade.json"
 GUARD = UNITS / "cloudgrpc-upgrade.service"
 
-# Each release writes its own form of these files. When a release is left, LEFT_FILES in its folder keeps their text.
+# Files that each release writes its own version of. When we switch away from a release, their contents are saved to
+# `LEFT_FILES` in its folder.
 RELEASE_FILES = [UNITS / gateways.FIRST, UNITS / gateways.FURTHER, UNITS / node.UNIT, drive.SITE]
 LEFT_FILES = "left.json"
 
-# A small server migrates at least this fast.
+# The minimum migration speed on a small server.
 MIGRATED_BYTES_S = 200_000
-# The database's connections of a stopped gateway end within this time.
+# The maximum time it takes for a stopped gateway's database connections to close.
 DISCONNECT_S = 15
-# PostgreSQL needs about this many times a snapshot's size to load it, with its indexes and its log.
+# The approximate space PostgreSQL needs to load a snapshot, including indexes and its log, as a multiple of the
+# snapshot's size.
 POSTGRES_GROWTH = 4
 
 
 @dataclass(frozen=True)
 class Switch:
-    """A planned change from the release in the folder `earlier` to that in `target`."""
+    """A planned switch from the release in the folder `earlier` to the release in `target`."""
 
     earlier: Path
     target: Path
     is_back: bool
     has_gateway: bool
-    # This is the last migration that the database has now, or "" without a database.
+    # The last migration applied to the database, or "" if there's no database.
     schema_step: str = ""
-    # The target is older than the database, and needs this backup instead. None keeps the database.
+    # The backup to restore because the target is older than the database, or None to keep the database.
     backup_to_restore: Path | None = None
 
     @property
     def new_backup(self) -> Path:
-        """Return where the database is backed up before the switch."""
+        """The path that the database is backed up to before the switch."""
         return backup_of(self.schema_step)
 
 
 @dataclass(frozen=True)
 class Baseline:
-    """What worked before the switch. An upgrade goes back only if the other release does less."""
+    """What worked before the switch. An upgrade is only rolled back if the target release does worse."""
 
     takes_files: bool
     running_nodes: list[str]
 
 
 def carry_out(switch: Switch) -> None:
-    """Switch to the target, or end with the earlier release. Raises: UpgradeUndone.
+    """Switch to the target release, or roll back to the previous one on failure. Raises: UpgradeUndone.
 
-    First this notes what works now, because the trial demands only that. A running gateway also writes the backup for a
-    later `--back`. Deleting JOURNAL commits the switch. `settle` then opens the drive, and rolls back first if JOURNAL
-    is still there.
+    This first records what currently works, because that's all the smoke test requires. If the gateway is running, it
+    also writes a backup for a later `--back`. Deleting `JOURNAL` commits the switch. `settle` then brings the server
+    online, after rolling back if `JOURNAL` still exists.
     """
-    # From here on, every process knows of a revived gateway by its unit. That includes GUARD.
+    # From here on, every process, including `GUARD`, can detect a reinstalled gateway by its unit file.
     if switch.has_gateway and not (UNITS / gateways.FIRST).exists():
         machine.write(UNITS / gateways.FIRST, (machine.FILES / gateways.FIRST).read_bytes())
 
@@ -118,10 +121,10 @@ def carry_out(switch: Switch) -> None:
 
 
 def _start_guard() -> None:
-    """Start the service that settles the upgrade as soon as this process has released the lock.
+    """Start the service that runs `settle` as soon as this process releases the lock.
 
-    The service runs `upgrade --resume` of this release, also after a reboot. So a killed upgrade is rolled back, and
-    the drive does not stay closed.
+    The service runs this release's `upgrade --resume`, even after a reboot. This ensures that a killed upgrade is
+    rolled back and the server doesn't stay offline.
     """
     program = RELEASES.folder_for(machine.own_release()) / NAME
     unit = machine.read(machine.FILES / GUARD.name).replace("$program", str(program))
@@ -133,10 +136,10 @@ def _start_guard() -> None:
 
 
 def _prepare(switch: Switch) -> None:
-    """Close the drive, and save all that `settle` needs to roll back.
+    """Take the server offline, and save everything that `settle` needs to roll back.
 
-    That is a snapshot of the database, the present text of the units and of Caddy's site, and JOURNAL. The journal
-    names the current and the previous release, so that both links can be put back.
+    This saves a database snapshot, the current text of the units and the Caddy site, and `JOURNAL`. The journal records
+    the current and previous releases, so that both symlinks can be restored.
     """
     if switch.has_gateway:
         trial.close(settings_file.installed())
@@ -146,16 +149,17 @@ def _prepare(switch: Switch) -> None:
     texts = {str(path): machine.read(path) for path in [*RELEASE_FILES, *node.drop_ins()] if path.exists()}
     machine.write(switch.earlier / LEFT_FILES, json.dumps(texts).encode())
 
-    # The journal must not reach the disk before what it refers to.
+    # The journal mustn't reach the disk before the files it refers to.
     os.sync()
     previous = RELEASES.linked("previous") or switch.earlier
     machine.write(JOURNAL, json.dumps([str(switch.earlier), str(previous)]).encode())
 
 
 def _save_snapshot() -> None:
-    """Copy the database exactly into SNAPSHOT, from which a failed upgrade is rolled back.
+    """Save an exact copy of the database in `SNAPSHOT`, for rolling back a failed upgrade.
 
-    The gateways must have stopped. `held` locks the data folder, so that none starts meanwhile. Raises: DatabaseInUse.
+    The gateways must already be stopped. `held` locks the data folder so that none can start in the meantime. Raises:
+    DatabaseInUse.
     """
     machine.wait_for(tr("Waiting until the database is no longer in use…"), _is_database_unused, DISCONNECT_S)
     _delete_snapshot()
@@ -166,11 +170,11 @@ def _save_snapshot() -> None:
 
 
 def _reserve_space(*, has_gateway: bool) -> None:
-    """Hold the space for a rollback, and check that enough is left for the migration. Raises: SetupFailed."""
+    """Reserve space for a rollback, and check that enough is left for the migration. Raises: SetupFailed."""
     snapshot_bytes = _snapshot_bytes() if has_gateway else 0
     has_postgres = has_gateway and bool(settings_file.installed().database.host)
     rollback_bytes = POSTGRES_GROWTH * snapshot_bytes if has_postgres else 0
-    # A migration may write a table again, and its log holds that table once more.
+    # A migration may rewrite a table, and the database log then contains another copy of it.
     needed_bytes = rollback_bytes + 2 * snapshot_bytes + len(reserve.FOLDERS) * reserve.BASE_BYTES
     missing_bytes = needed_bytes - shutil.disk_usage(HOME).free
     if missing_bytes > 0:
@@ -185,11 +189,11 @@ def _reserve_space(*, has_gateway: bool) -> None:
 
 
 def _try(switch: Switch, baseline: Baseline) -> None:
-    """Start every service with the target, and check that it does what it did before. Raises: SetupFailed.
+    """Start every service on the target release, and check that what worked before still works.
 
-    The gateways listen on ports that customers cannot reach. `baseline` says whether the drive stored files before, and
-    which nodes ran. When going back, the target gets the units and the site that it had, and perhaps an older backup of
-    the database.
+    The gateways listen on ports that customers can't reach. `baseline` says whether the server was accepting files and
+    which nodes were running. With `--back`, the target gets the units and Caddy site it had before, and possibly an
+    older database backup. Raises: SetupFailed.
     """
     RELEASES.switch(switch.target, previous=switch.earlier)
     units = machine.Plan()
@@ -228,7 +232,7 @@ def _start_gateways() -> None:
 
 
 def _start_gateways_from(backup: Path) -> None:
-    """Replace the database by a backup, but keep the present keys, which a backup in a file lacks."""
+    """Replace the database with a backup, but keep the current keys, which backup files don't include."""
     with opened_database():
         keys = snapshots.read_keys()
         resetting.reset("PostgreSQL")
@@ -239,9 +243,9 @@ def _start_gateways_from(backup: Path) -> None:
 
 
 def _put_back_files_of(release: Path) -> None:
-    """Put back the units and Caddy's site that a release had when it was left.
+    """Restore the units and Caddy site that a release had when it was last in use.
 
-    `release` is the release's folder, in which `_prepare` has saved their texts as LEFT_FILES. Caddy is reloaded if its
+    `release` is the release's folder, where `_prepare` saved their contents in `LEFT_FILES`. Caddy is reloaded if its
     site changes.
     """
     texts = json.loads(machine.read(release / LEFT_FILES) or "{}")
@@ -251,7 +255,7 @@ def _put_back_files_of(release: Path) -> None:
             continue
         machine.write(path, text.encode(), is_rollback=True)
         if path == drive.SITE:
-            # Without its record, the next `setup` reloads Caddy too.
+            # Delete Caddy's record, so that the next `setup` also reloads Caddy.
             (RECORDS / "caddy.service").unlink(missing_ok=True)
             machine.attempt("systemctl", "reload-or-restart", "caddy.service")
 
@@ -263,10 +267,10 @@ def _restart_nodes() -> None:
 
 
 def settle() -> None:
-    """Roll back a switch that was not committed, and open the drive. This can be repeated after a crash.
+    """Roll back an uncommitted switch and bring the server online. This is safe to retry after a crash.
 
-    GUARD's unit file exists from the start of a switch until this function ends, so without it there is nothing to do.
-    The gateways are stopped even after a commit, because they still listen on the ports of the trial.
+    The `GUARD` unit file exists from the start of a switch until this function finishes, so there's nothing to do if
+    it's missing. The gateways are stopped even after a commit, because they're still listening on the smoke test ports.
     """
     if not GUARD.exists():
         return
@@ -277,7 +281,7 @@ def settle() -> None:
     if JOURNAL.exists():
         _roll_back(has_gateway=has_gateway)
     if has_gateway:
-        # The snapshot holds every account, so it must not outlive its use.
+        # The snapshot contains every account, so don't keep it longer than necessary.
         _delete_snapshot()
         _open_drive()
     machine.run("systemctl", "disable", GUARD.name)
@@ -285,14 +289,15 @@ def settle() -> None:
 
 
 def _roll_back(*, has_gateway: bool) -> None:
-    """Put back the database, the release links and the units from before the switch, as JOURNAL records them.
+    """Restore the database, release symlinks and units from before the switch, as recorded in `JOURNAL`.
 
-    The journal is deleted last, so that an interrupted rollback is repeated. The caller starts the gateways.
+    The journal is deleted last, so that an interrupted rollback is retried. The caller starts the gateways.
     """
     earlier, previous = map(Path, json.loads(machine.read(JOURNAL)))
     RELEASES.switch(earlier, previous)
     _put_back_files_of(earlier)
-    # The links come first. After a power cut here, the other release would otherwise migrate the database again.
+    # Restore the symlinks before the database. Otherwise, after a power cut here, the target release would migrate the
+    # database again.
     if has_gateway:
         _put_back_database()
     _restart_nodes()
@@ -311,7 +316,7 @@ def _put_back_database() -> None:
 
 
 def _open_drive() -> None:
-    """End the trial, and start the gateways on their real ports, so that customers reach the drive again."""
+    """End the smoke test and start the gateways on their real ports, so that customers can reach them again."""
     config = settings_file.installed()
     trial.end(config)
     os.sync()
@@ -319,30 +324,30 @@ def _open_drive() -> None:
     try:
         gateways.start_in_turn(config, settings_file.PATH, drive.DOTENV)
     except SetupFailed as error:
-        # Raising would make GUARD try again for ever, and another attempt would not mend it.
+        # Raising would make `GUARD` retry forever, and retrying wouldn't fix the problem.
         print(say(error))
 
 
 def serves_drive(*, revives_gateway: bool = False) -> bool:
-    """Return whether this machine serves a drive. `revives_gateway`: a gateway that was uninstalled counts too."""
+    """Return whether this machine has a gateway. With `revives_gateway`, an uninstalled gateway also counts."""
     if machine.is_enabled(gateways.FIRST):
         return True
     return gateways.has_run() and (revives_gateway or (UNITS / gateways.FIRST).exists())
 
 
 def version_of(release: Path) -> str:
-    """Return what the release in this folder calls itself, such as "cloudgrpc 0.5.0"."""
+    """Return the version string of the release in this folder, such as "cloudgrpc 0.5.0"."""
     return machine.attempt(str(release / NAME), "--version").stdout.strip()
 
 
 def backup_of(schema_step: str) -> Path:
-    """Return the path of the backup of a database whose last migration is `schema_step`."""
+    """Return the backup path for a database whose last migration is `schema_step`."""
     return BACKUPS / f"{schema_step}.backup"
 
 
 @contextmanager
 def opened_database() -> Iterator[Config]:
-    """Connect this process to the drive's database, as the services' user."""
+    """Connect this process to the server's database as the service user."""
     config = settings_file.installed()
     with as_user(), resetting.opened(config.database, config.data_folder):
         yield config

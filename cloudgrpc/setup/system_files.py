@@ -1,4 +1,4 @@
-"""Check a system file with the parser that will read it, before it replaces the present one."""
+"""Validate a new system file with the parser that will read it, before it replaces the existing file."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 UNITS = Path("/etc/systemd/system")
 CADDY = Path("/etc/caddy")
 
-# A drop-in file can be checked only as a part of some unit.
+# A drop-in file can only be validated as part of a unit.
 STUB_UNIT = "[Service]\nExecStart=/bin/true\n"
 
 
 def check(path: Path, candidate: Path) -> None:
-    """Check the file `candidate`, which is beside `path` and about to replace it. Raises: SetupFailed.
+    """Validate the file `candidate`, which is next to `path` and about to replace it. Raises: SetupFailed.
 
-    Only new faults count, so that a mistake in the admin's own lines doesn't block `setup`.
+    Only new errors count, so that a mistake in the admin's own lines doesn't block `setup`.
     """
     find_faults = _parser_for(path)
     faults = find_faults(candidate) if find_faults else []
@@ -53,8 +53,8 @@ def _parser_for(path: Path) -> Callable[[Path], list[str]] | None:
 def find_unit_faults(name: Path, file: Path) -> list[str]:
     """Return the settings that systemd would ignore or reject in a unit or drop-in file.
 
-    `name` is the file's path below UNITS. The exit code is of no use: it's 0 for an ignored line, and 1 for a program
-    or another unit that isn't installed yet.
+    `name` is the file's path relative to `UNITS`. The exit code is no help: it's 0 for an ignored line, and 1 if a
+    program or another unit isn't installed yet.
     """
     with tempfile.TemporaryDirectory() as folder:
         unit = Path(folder, name.parts[0].removesuffix(".d"))
@@ -72,7 +72,7 @@ def find_caddy_faults(file: Path) -> list[str]:
     if not done.returncode:
         return []
     last_line = done.stderr.strip().rpartition("\n")[2]
-    # Without its position, a fault is recognised after other lines have been added.
+    # Remove the file name and line number, so that the same error is still recognised after lines are added.
     return [re.sub(rf"{re.escape(str(file))}(:\d+)?", "Caddyfile", last_line)]
 
 

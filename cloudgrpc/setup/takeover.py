@@ -1,6 +1,6 @@
-"""Let `setup` take over a machine that was set up by hand, by replacing its nginx with Caddy.
+"""Let `setup` take over a manually configured machine by replacing nginx with Caddy.
 
-`upgrade` has taken over the machine's program and services before.
+By this point, `upgrade` has already taken over the machine's program and services.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ NGINX_SITE = Path("/etc/nginx/conf.d/drive.conf")
 
 
 def check() -> None:
-    """Refuse a drive that `setup` could neither stop nor back up. Raises: SetupFailed."""
+    """Reject an installation that `setup` couldn't stop or back up. Raises: SetupFailed."""
     has_drive = (HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()
     is_managed_by_setup = RECORDS.is_dir()
     has_services = machine.is_enabled(gateways.FIRST) or bool(machine.nodes())
@@ -33,12 +33,12 @@ def check() -> None:
 
 
 def has_nginx() -> bool:
-    """Return whether nginx serves the drive, as it does after the manual's steps for a setup by hand."""
+    """Return whether nginx is serving CloudGrpc, as it does after a documented manual installation."""
     return NGINX_SITE.exists() and listening_program(443).startswith("nginx ")
 
 
 def replace_nginx(plan: machine.Plan) -> bool:
-    """Plan to stop nginx if it serves the drive, and return whether it does."""
+    """Plan to stop nginx if it's serving CloudGrpc, and return whether it is."""
     if not has_nginx():
         return False
     words = tr("stop nginx and ALL of its sites, and serve CloudGrpc with Caddy instead")
@@ -48,7 +48,7 @@ def replace_nginx(plan: machine.Plan) -> bool:
 
 
 def return_to_nginx() -> None:
-    """Undo the replacement, so that the drive stays reachable although Caddy got no certificate."""
+    """Switch back to nginx, so that the server stays reachable when Caddy fails to get a certificate."""
     machine.run("systemctl", "disable", "--now", "caddy.service")
     machine.run("systemctl", "enable", "--now", "nginx.service")
     print(tr("nginx is serving CloudGrpc again."))

@@ -1,4 +1,4 @@
-"""Ask the operator for the facts that fill the template of the terms, and save them in `[site]`."""
+"""Ask the admin for the details that go into the terms of service template, and save them in `[site]`."""
 
 from collections.abc import Callable
 
@@ -7,19 +7,19 @@ from cloudgrpc.terminal.language import tr
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
-    """Ask each question, with the present setting as its default. `answer(flag, question, default)` gives the value."""
+    """Ask each question, defaulting to the current setting. `answer(flag, question, default)` supplies the value."""
     for key, question in _questions().items():
         earlier = getattr(settings.load([]).site, key)
         value = answer(key, question, earlier)
         if value != earlier:
             settings.put("site", **{key: value})
-        # Without countries the drive publishes no terms, so the other facts are not needed.
+        # No terms are published without the server countries, so the other details aren't needed.
         if key == "server_countries" and not value:
             return
 
 
 def _questions() -> dict[str, str]:
-    """Return the questions by key. Each key is both a setting of `[site]` and a flag of `setup`."""
+    """Return the questions by key. Each key is both a `[site]` setting and a `setup` flag."""
     return {
         "server_countries": tr(
             "Countries where your servers are located (used to publish terms from a template, which a lawyer must "

@@ -1,6 +1,7 @@
-"""Let a family's machine follow a time server, as minimal images of Debian do not.
+"""Install time synchronisation on a family server, because minimal Debian images don't include it.
 
-After a day switched off, the gateway trusts its clock only if another one agrees. A drive without boxes has no other.
+After being switched off for a day, the gateway only trusts its clock if another clock agrees. A server without remote
+nodes has no other clock to compare with.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ PACKAGE = "systemd-timesyncd"
 
 
 def add_step(plan: machine.Plan, config: Config) -> None:
-    """Plan to install a time service, unless the machine has one or the operator has masked this one."""
+    """Plan to install a time service, unless the machine already has one or the admin has masked ours."""
     if config.site.sells:
         return
     packages = machine.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Provides}\\n").splitlines()

@@ -1,4 +1,4 @@
-"""Decide which questions a later run of `setup` asks: only those that its task needs."""
+"""Decide which questions to ask when `setup` is rerun: only the ones needed for the task at hand."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Topic(Enum):
 
 MAIL_FLAGS = ("mail_server", "mail_user", "mail_sender", "mail_password_file")
 
-# A flag opens its topic, so that missing answers are asked for, and a wrong one can be corrected.
+# The flags that select each topic, so that `setup` asks for missing answers and lets the admin correct a wrong one.
 FLAGS = {
     Topic.SELLING: ("sells",),
     Topic.ADDRESS: ("domain",),
@@ -48,12 +48,12 @@ FLAGS = {
     Topic.DISKS: ("disks",),
     Topic.EXPORT: ("export_to",),
 }
-# These flags are tasks that need no further answers.
+# Flags for tasks that don't need any further answers.
 COMPLETE_FLAGS = ("tunnel", "address_for_boxes", "time_zone", "photo_prices", "acme_url", "recover", "set")
 
 
 def from_flags(flags: Mapping[str, object]) -> set[Topic] | None:
-    """Return the topics to ask about, or None if no flag names a task."""
+    """Return the topics to ask about, or None if none of the flags specifies a task."""
     given = {name for name, value in flags.items() if value not in (None, [])}
     topics = {topic for topic, names in FLAGS.items() if given.intersection(names)}
     return topics if topics or given.intersection(COMPLETE_FLAGS) else None

@@ -1,7 +1,7 @@
-"""Run a release while customers cannot reach it, and check that it serves: a smoke test before the drive opens.
+"""Smoke test a release while customers can't reach it, before bringing the server back online.
 
-Customers write nothing during the trial, so going back after a failure loses nothing of theirs. The trial demands only
-what the drive could do before the upgrade. A drive that is sold out, full or short of nodes can still be upgraded.
+Customers can't write anything during the test, so rolling back after a failure doesn't lose any of their data. The test
+only requires what worked before the upgrade, so a server that's sold out, full or short of nodes can still be upgraded.
 """
 
 from __future__ import annotations
@@ -26,35 +26,35 @@ from cloudgrpc.terminal.language import tr
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
-# The proxy does not know these ports, so no customer reaches a gateway that listens on them.
+# The proxy doesn't forward to these ports, so customers can't reach a gateway that's listening on them.
 WEB_PORT = 19052
 PORTS = {"CLOUDGRPC_GATEWAY_PORT": "19051", "CLOUDGRPC_WEB_PORT": str(WEB_PORT), "CLOUDGRPC_HTTP_PORT": "19053"}
 DROP_INS = [machine.UNITS / f"{unit}.d/trial.conf" for unit in (gateways.FIRST, gateways.FURTHER)]
 
-# The nodes have this long to connect to the restarted gateway.
+# The time allowed for the nodes to connect to the restarted gateway.
 NODES_S = 120
 REQUEST_S = 30.0
 FILE_BYTES = 10_000
 
-# This is the output of `admin --nodes --json`, and two of its keys.
+# The output of `admin --nodes --json`, and the two keys in it that show a node is alive.
 Listing = list[dict[str, Any]]
 SIGNS_OF_LIFE = ("last_heartbeat", "last_answer")
 
 
 def takes_files(config: Config) -> bool:
-    """Return whether the running drive stores files now, so that the trial may demand it of the new release."""
+    """Return whether the running server accepts files, in which case the new release must accept them too."""
     _wait_until_nodes_are_known(config)
     status = recovery.status()
     return status.get("mode") == "open" and bool(status.get("can_write"))
 
 
 def _wait_until_nodes_are_known(config: Config) -> None:
-    """Wait until each node is offline, or has sent a heartbeat and answered a probe since this call began.
+    """Wait until each node is offline, or has sent a heartbeat and answered a probe since this call started.
 
-    A node still counts as online for seconds after it has died, and for two minutes after it has become unreadable.
+    A node still appears to be online for a few seconds after it dies, and for two minutes after it becomes unreadable.
     """
     earlier = _list_nodes()
-    # A gateway that has just started waits for `offline_after_s` once more.
+    # A gateway that has just started waits for an extra `offline_after_s`.
     silence_s = 2 * (config.cluster.offline_after_s + config.upkeep.round_s)
     patience_s = min(silence_s, NODES_S) + min(IDLE_ROUNDS * config.upkeep.round_s, NODES_S)
     machine.wait_for(
@@ -63,27 +63,28 @@ def _wait_until_nodes_are_known(config: Config) -> None:
 
 
 def have_all_reported(earlier: Listing, later: Listing) -> bool:
-    """Return whether each node that is online in the later listing has given both signs of life since the earlier."""
+    """Return whether each online node in `later` has sent a heartbeat and answered a probe since `earlier`."""
     return not _signs_of_life(earlier) & _signs_of_life(later)
 
 
 def _signs_of_life(listing: Listing) -> set[tuple[str, str, str]]:
-    """Return the node's ID, the sign's name and its time, for the last heartbeat and answer of each online node."""
+    """Return (node ID, key, timestamp) for each online node's last heartbeat and last probe response."""
     online = [node for node in listing if node["status"] != "offline"]
-    # The gateway of release 0.4.0 reports no last answer.
+    # Gateways running release 0.4.0 don't report "last_answer".
     return {(node["node_id"], sign, node[sign]) for node in online for sign in SIGNS_OF_LIFE if node.get(sign)}
 
 
 def _list_nodes() -> Listing:
-    """Return the nodes. Each listing also makes the gateway probe them in its next round."""
+    """Return the nodes. Listing them also makes the gateway probe them in its next maintenance run."""
     return list(json.loads(machine.ask_own("admin", "--nodes", "--json") or "[]"))
 
 
 def close(config: Config) -> None:
-    """From their next start on, let the gateways use ports that the proxy does not know. The port for nodes stays.
+    """Make the gateways use ports that the proxy doesn't forward to, from their next start.
 
-    This closes the drive to customers. Drop-in files for systemd set the ports. The file ON_TRIAL tells the gateway
-    that its database may still be put back, so that its upkeep changes nothing else meanwhile.
+    This takes the server offline for customers. The ports are set by systemd drop-in files, and the cluster port for
+    nodes doesn't change. The `ON_TRIAL` file tells the gateway that its database may still be rolled back, so
+    maintenance mustn't change anything else in the meantime.
     """
     host, port = config.cluster_place
     variables = {**PORTS, "CLOUDGRPC_WEB_HOST": "127.0.0.1", "CLOUDGRPC_CLUSTER_LISTEN": f"{host}:{port}"}
@@ -95,7 +96,7 @@ def close(config: Config) -> None:
 
 
 def end(config: Config) -> None:
-    """From their next start on, let the gateways serve customers again."""
+    """Make the gateways serve customers again from their next start."""
     with as_user():
         (config.data_folder / ON_TRIAL).unlink(missing_ok=True)
     for path in DROP_INS:
@@ -103,14 +104,17 @@ def end(config: Config) -> None:
 
 
 def admin(*words: str) -> str:
-    """Run a subcommand of `admin` with the gateway on trial. Raises: SetupFailed."""
+    """Run an `admin` subcommand against the gateway under test. Raises: SetupFailed."""
     options = process_options()
     options["env"] |= PORTS
     return machine.run(str(PROGRAM), "admin", *words, **options)
 
 
 def start_gateways(config: Config, patience_s: float) -> None:
-    """Start each gateway once the one before serves the page. The first one migrates. Raises: SetupFailed."""
+    """Start the gateways one by one, waiting for each to serve the web app. Raises: SetupFailed.
+
+    The first gateway migrates the database.
+    """
     services = [gateways.FIRST, *gateways.further(config)]
     for service, host in zip(services, config.gateway.hosts, strict=True):
         machine.run("systemctl", "start", service)
@@ -124,9 +128,9 @@ def start_gateways(config: Config, patience_s: float) -> None:
 
 
 def check_files(config: Config, *, is_on_trial: bool = True) -> bool:
-    """Store a file of a temporary account through each gateway, and read it back. Raises: SetupFailed.
+    """Upload a file through each gateway using a temporary account, and read it back. Raises: SetupFailed.
 
-    Return False if the nodes are full. Without `is_on_trial`, the gateways listen on their usual ports.
+    Return False if the nodes are full. If `is_on_trial` is false, the gateways are expected on their usual ports.
     """
     run_admin = admin if is_on_trial else partial(machine.own, "admin")
     port = WEB_PORT if is_on_trial else config.web.port
@@ -141,17 +145,17 @@ def check_files(config: Config, *, is_on_trial: bool = True) -> bool:
 
 
 def _check_gateway(config: Config, url: str, credentials: tuple[str, str]) -> bool:
-    """Upload random bytes by WebDAV to `url`, and compare their download.
+    """Upload random bytes to `url` over WebDAV, then download and compare them.
 
-    `credentials` are the temporary account's address and access key. The upload is repeated while the nodes are still
-    connecting. Full nodes are no fault of the release, so they give False. Raises: SetupFailed.
+    `credentials` are the temporary account's email address and access key. The upload is retried while the nodes are
+    still connecting. Return False if the nodes are full, since that isn't the release's fault. Raises: SetupFailed.
     """
     content = os.urandom(FILE_BYTES)
-    # Before a gateway reports full nodes, it waits for deleted chunks to free storage, at most for about this long.
+    # Roughly the longest a gateway waits for deleted chunks to free up space before reporting that the nodes are full.
     freeing_s = config.drive.silence_s + 5 * config.cluster.heartbeat_s
 
     def upload() -> int | None:
-        """Return the status of an upload, or None while the nodes are away."""
+        """Upload the file and return the HTTP status, or None while the nodes are unavailable."""
         response = _request("PUT", url, timeout_s=REQUEST_S + freeing_s, auth=credentials, data=content)
         if response is None or response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
             return None
@@ -173,9 +177,9 @@ def _has_page(host: str) -> bool:
 
 
 def _request(method: str, url: str, timeout_s: float = REQUEST_S, **options: Any) -> requests.Response | None:
-    """Send a request to a gateway of this machine. Return None if it does not answer."""
+    """Send a request to a gateway on this machine. Return None if it doesn't respond."""
     with requests.Session() as session:
-        # A proxy in the environment could not reach the loopback address.
+        # A proxy configured in the environment wouldn't be able to reach the loopback address.
         session.trust_env = False
         try:
             return session.request(method, url, timeout=timeout_s, **options)

@@ -1,6 +1,6 @@
-"""Remove this machine's services and the program, and keep all data.
+"""Remove the services and the program from this machine, but keep all data.
 
-The records of `setup` stay too, so that a later `setup` finds the drive and brings it back into service.
+The records written by `setup` are also kept, so that a later `setup` can find the installation and start it again.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _plan() -> machine.Plan:
-    """Plan to stop the services, remove the drive from Caddy, and delete the units and the program, in this order."""
+    """Plan to stop the services, remove the Caddy site, and delete the units and program, in that order."""
     plan = machine.Plan()
     units = sorted(path for path in machine.UNITS.glob("cloudgrpc-*") if path.is_file())
     for service in _services(units):
@@ -68,14 +68,14 @@ def _plan() -> machine.Plan:
 
 
 def _services(units: list[Path]) -> list[str]:
-    """Return what must be stopped: each plain unit, and each instance of a template such as cloudgrpc-node@.service."""
+    """Return the services to stop: plain units, and instances of templates such as cloudgrpc-node@.service."""
     plain = {unit.name for unit in units if "@." not in unit.name}
     instances = {service for service in [*gateways.services(), *machine.nodes()] if "@" in service}
     return sorted(plain | instances)
 
 
 def _program_paths() -> list[Path]:
-    """Return the links to the program, and then the releases to which they lead."""
+    """Return the symlinks to the program, followed by the releases they point to."""
     root = machine.RELEASES.root
     links = [machine.ON_PATH, PROGRAM, root / "current", root / "previous"]
     existing_links = [path for path in links if path.exists()]
@@ -83,7 +83,7 @@ def _program_paths() -> list[Path]:
 
 
 def _remove_site() -> None:
-    """Stop Caddy from serving the drive. The site's file is kept under another name, for a later `setup`."""
+    """Stop Caddy from serving CloudGrpc. The site file is renamed and kept for a later `setup`."""
     without_site = machine.read(drive.CADDYFILE).replace(f"\nimport {drive.SITE}\n", "")
     machine.write(drive.CADDYFILE, without_site.encode())
     RESTART_FILE.unlink(missing_ok=True)

@@ -1,6 +1,6 @@
-"""Run `cloudgrpc upgrade`: plan the switch to an installed release, ask the operator, and tidy up.
+"""The `cloudgrpc upgrade` command: plan the switch to an installed release, confirm it with the admin, and clean up.
 
-`handover` installs a release first, and `switching` carries the switch out.
+`handover` installs the release beforehand, and `switching` performs the switch.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ KEPT_BACKUPS = 2
 
 
 def run(args: argparse.Namespace) -> int | None:
-    """Run `cloudgrpc upgrade`. Return the exit code of another release if that did the work, and otherwise None.
+    """Run `cloudgrpc upgrade`. Return the exit code if another release did the work, or None otherwise.
 
-    A release that is not installed yet is installed, and then runs the upgrade itself. `--back` switches to the
-    previous release. GUARD passes `--resume`, which only settles an interrupted upgrade. `setup` passes
-    `--revive-gateway`, so that an uninstalled gateway counts too. Raises: SetupFailed, UpgradeUndone.
+    A release that isn't installed yet is installed first, and then runs the upgrade itself. `--back` switches to the
+    previous release. The `GUARD` service passes `--resume`, which only finishes or rolls back an interrupted upgrade.
+    `setup` passes `--revive-gateway` to include an uninstalled gateway. Raises: SetupFailed, UpgradeUndone.
     """
     revives_gateway = args.revive_gateway
     if not (switching.serves_drive(revives_gateway=revives_gateway) or machine.nodes()):
@@ -48,7 +48,7 @@ def run(args: argparse.Namespace) -> int | None:
         if not is_installed_release:
             return hand_over(source, args, revives_gateway=revives_gateway)
 
-    # The settings name their files relative to this folder.
+    # Paths in the settings are relative to this folder.
     os.chdir(HOME)
     with reserve.naming_full_disk(), upgrade_lock():
         # An earlier upgrade may have been interrupted.
@@ -60,10 +60,11 @@ def run(args: argparse.Namespace) -> int | None:
 
 
 def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
-    """Plan a switch, ask the operator, and carry it out.
+    """Plan a switch, confirm it with the admin, and perform it.
 
-    `target` is the folder of a release, or None if `--back` found no previous one. `adopt_program` returns the folder
-    of the release that runs now. The same release may still need a switch, if the database lacks a migration.
+    `target` is a release folder, or None if `--back` didn't find a previous release. `adopt_program` returns the folder
+    of the release that's currently running. Even an unchanged release needs a switch if the database has a pending
+    migration.
     """
     if target is None:
         raise SetupFailed(reason=tr("there's no previous release on this machine"))
@@ -79,7 +80,7 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     if switching.serves_drive(revives_gateway=args.revive_gateway):
         switch = _plan_with_gateway(earlier, target, is_back=args.back)
     else:
-        # This program is the target, and may refuse a setting that the earlier release has skipped.
+        # Validate the settings: this program is the target, and may reject a setting that the previous release ignored.
         if not args.back:
             settings_file.installed()
         switch = Switch(earlier, target, is_back=args.back, has_gateway=False)
@@ -87,17 +88,17 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
         repairs.apply()
         switching.carry_out(switch)
         _conclude(switch)
-        # `setup` passes --revive-gateway, and offers a code itself.
+        # `setup` passes --revive-gateway, and offers a recovery code itself.
         if switch.has_gateway and not (switch.is_back or args.revive_gateway):
             _offer_recovery_code(is_asking=not args.yes)
 
 
 def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
-    """Check that the target can serve this drive, and find the backup that it needs. Raises: SetupFailed.
+    """Check that the target can run this server, and find the backup it needs, if any. Raises: SetupFailed.
 
-    `earlier` and `target` are the folders of the present and the wanted release. `facts["here"]` is the database's last
-    migration, and `facts["known"]` the target's. Their names sort by age. A target that is older than the database
-    needs the backup from before that migration, which only `--back` (`is_back`) may restore.
+    `earlier` and `target` are the folders of the current and target releases. `facts["here"]` is the database's last
+    migration, and `facts["known"]` is the target's. Migration names sort chronologically. A target that's older than
+    the database needs the backup from before the migration, which only `--back` (`is_back`) is allowed to restore.
     """
     facts = schema_facts(target / NAME)
     if "fault" in facts:
@@ -131,7 +132,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
                 folder=BACKUPS,
             )
         )
-    # The backup knows nothing of the move, so two servers would accept changes.
+    # The backup has no record of the move, so two servers would end up accepting changes.
     if recovery.status().get("mode") == "moving":
         raise SetupFailed(
             reason=tr(
@@ -143,10 +144,10 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
 
 
 def _conclude(switch: Switch) -> None:
-    """Tidy up after a committed switch, and tell the operator what is left to do.
+    """Clean up after a committed switch, and tell the admin what to do next.
 
-    Only the current and the previous release stay, and the KEPT_BACKUPS backups with the newest schemas. A drive that
-    was restored from a backup is read-only until it is opened here.
+    Only the current and previous releases are kept, along with the `KEPT_BACKUPS` backups with the newest schemas. A
+    server that was restored from a backup is read-only until this function makes it writable.
     """
     RELEASES.prune()
     with as_user():
@@ -154,10 +155,10 @@ def _conclude(switch: Switch) -> None:
             path.unlink()
     if switch.backup_to_restore:
         _allow_writes_after_restore()
-    # Only the release's own `setup` can write its form of Caddy's site.
+    # Only the target release's own `setup` can write its version of the Caddy site.
     if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:
         print(tr("The proxy may still be using its previous settings. Run: sudo cloudgrpc setup"))
-    # A release cannot read the backups that a later one has put on the nodes, so it needs one of its own.
+    # A release can't read backups that a newer release stored on the nodes, so it needs its own backup.
     if switch.has_gateway:
         machine.ask_own("admin", "backups", "--now")
 

@@ -1,4 +1,4 @@
-"""Word what a switch to another release will do, and what the operator can do after it."""
+"""Messages that explain what switching to another release will do, and what the admin can do afterwards."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ if TYPE_CHECKING:
 
 DAY_S = 86_400
 
-# A release that knows this migration takes the later revocations from the nodes when it restores a backup.
+# Releases that include this migration fetch later revocations from the nodes when they restore a backup.
 REVOCATIONS_STEP = "0020_selling"
 
 
 def consequences(switch: Switch) -> list[str]:
-    """Return the lines that tell the operator what a switch will do.
+    """Return the lines that tell the admin what a switch will do.
 
-    `recovery.status()` is empty if the gateway does not answer. `earlier` equals `target` if the earlier program no
+    `recovery.status()` is empty if the gateway isn't responding. `earlier` equals `target` if the previous program no
     longer exists on this machine.
     """
     target = version_of(switch.target)
@@ -61,9 +61,9 @@ def consequences(switch: Switch) -> list[str]:
 
 
 def _losses_by_restoring(backup: Path) -> list[str]:
-    """Return the lines that warn the operator of what `--back` loses by restoring this backup.
+    """Return the lines that warn the admin about what will be lost if `--back` restores this backup.
 
-    The files, accounts and payments since the backup are counted in the present database.
+    The files, accounts and payments created since the backup are counted in the current database.
     """
     with opened_database() as config:
         made_at = backup_file.read(backup).made_at
@@ -95,7 +95,7 @@ def _losses_by_restoring(backup: Path) -> list[str]:
 
 
 def _lost_sales(backup_step: str) -> list[str]:
-    """Return the lines about the sales that neither the journal nor Campay can bring back into an earlier release.
+    """Return lines describing the sales that neither the journal nor Campay can restore in an older release.
 
     `backup_step` is that release's last migration. Call this inside `opened_database`.
     """
@@ -118,7 +118,7 @@ def _lost_sales(backup_step: str) -> list[str]:
 
 
 def next_steps(switch: Switch) -> list[str]:
-    """Return the last hints after a switch: how to go back, or how to regain what a restored backup has dropped."""
+    """Return the hints shown after a switch: how to roll back, or recover changes discarded by a restore."""
     if not switch.has_gateway:
         return [] if switch.is_back else [tr("To roll back:  sudo cloudgrpc upgrade --back")]
     config = settings_file.installed()
@@ -149,10 +149,10 @@ def next_steps(switch: Switch) -> list[str]:
 
 
 def _grace_days(config: Config) -> int:
-    """Return for how many whole days the nodes keep deleted chunks."""
+    """Return the number of whole days that the nodes keep deleted chunks."""
     return math.floor(config.upkeep.grace_s / DAY_S)
 
 
 def retention_days(config: Config) -> int:
-    """Return for how many days the backup from before an upgrade is kept."""
+    """Return the number of days that the pre-upgrade backup is kept."""
     return math.floor(retention_s(config.upkeep.backup_s, config.upkeep.grace_s) / DAY_S)

@@ -1,6 +1,6 @@
-"""Find the shell's commands by name.
+"""Look up shell commands by name.
 
-A command's module is loaded when the command is first used. So a single command starts fast, however many others exist.
+Each command's module is imported on first use, so a command starts quickly no matter how many others there are.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.terminal.parser import Command
 
-# The commands that are loaded together. They stand here so that `cloudgrpc ls` is recognized without loading the shell.
+# Command names, grouped by what's loaded together. They're listed here so that `cloudgrpc ls` can be recognised without
+# loading the shell.
 NAMES = {
     "session": ("enroll", "login", "logout", "sessions"),
     "account": ("whoami", "account"),
@@ -38,7 +39,7 @@ NAMES = {
 class CommandGroup(Struct, frozen=True):
     """Commands that are loaded together, from the same module."""
 
-    # The title is the group's heading in the list of commands.
+    # The group's heading in the list of commands.
     title: str
     names: tuple[str, ...]
     load: Callable[[], list[Command]]
@@ -50,7 +51,7 @@ class CommandTable(Mapping[str, "Command"]):
         self._loaded: dict[str, Command] = {}
 
     def groups(self) -> dict[str, list[Command]]:
-        """Load all commands, and return them by the headings of their groups in the list of commands."""
+        """Load all commands and return them by group heading."""
         found: dict[str, list[Command]] = {}
         for name, group in self._groups.items():
             found.setdefault(group.title, []).append(self[name])

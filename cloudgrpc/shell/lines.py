@@ -1,4 +1,4 @@
-"""Split a line of the prompt or of a script into words, as the system's shell does for a single command."""
+"""Split a line from the prompt or a script into words, the way the system shell splits a single command."""
 
 from __future__ import annotations
 
@@ -10,18 +10,19 @@ from cloudgrpc.errors import OperatorUnsupported, UsageWrong
 from cloudgrpc.system.console import ESCAPE
 from cloudgrpc.terminal.home_paths import expand_home, expand_joined
 
-# After this character, the rest of the line is for the system's shell.
+# The prefix that passes the rest of the line to the system shell.
 LOCAL = "!"
 
 QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""" if ESCAPE else r"""'[^']*'|"[^"]*["]""", re.DOTALL)
 WORD = re.compile(r"[^ \t\r\n]+")
-# Only where it can hardly be part of a name: R&D, a;b.txt and Ndi & Sons need no quotes.
+# Matches shell operators only where they're unlikely to be part of a name, so R&D, a;b.txt and Ndi & Sons don't need
+# quotes.
 OPERATOR = re.compile(r"&&|\|\||;(?!\S)|(?<!\S)(?:[12&]?>>?|[<|;]|&(?=\s*$))", re.ASCII)
 WITH_LOCAL_PATHS = (["upload"], ["download"], ["sync"], ["lcd"], ["account", "export"])
 
 
 def words_of(line: str) -> list[str]:
-    """Split a line as a POSIX shell does, except that a backslash is a letter on Windows. Raises: ValueError."""
+    """Split a line like a POSIX shell, except that backslashes are literal on Windows. Raises: ValueError."""
     lexer = shlex.shlex(line, posix=True)
     lexer.whitespace_split = True
     lexer.commenters = ""
@@ -30,9 +31,9 @@ def words_of(line: str) -> list[str]:
 
 
 def split_line(line: str) -> list[str]:
-    """Return the words of a line, with `~` expanded for commands that take local paths.
+    """Split a line into words, expanding `~` for commands that take local paths.
 
-    Raises: UsageWrong for an open quote; OperatorUnsupported.
+    Raises: UsageWrong for an unclosed quote; OperatorUnsupported.
     """
     try:
         words = words_of(line)
@@ -47,7 +48,7 @@ def split_line(line: str) -> list[str]:
 
 
 def _expanded(word: str, unquoted: str) -> str:
-    # Quotes around "~/My Photos" are there for the space.
+    # Expand "~/My Photos" even though it's quoted: the quotes are only there because of the space.
     return (
         expand_home(word) if unquoted.startswith("~") or word.startswith(("~/", f"~{os.sep}")) else expand_joined(word)
     )

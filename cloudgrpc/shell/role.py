@@ -1,4 +1,4 @@
-"""Start the shell: a single command from the command line, a script from stdin, or an interactive prompt."""
+"""The shell's entry point: run a single command, a script from stdin, or the interactive prompt."""
 
 from __future__ import annotations
 
@@ -25,16 +25,20 @@ if TYPE_CHECKING:
 
 
 def run(config: Config, args: argparse.Namespace) -> int:
-    """Run `args.words` as one command. Without words, run a script from stdin or the prompt. Return the exit code."""
+    """Run the shell and return its exit code.
+
+    If `args.words` is given, run it as a single command. Otherwise, run a script from stdin or start the prompt.
+    """
     for number in console.ENDING_SIGNALS:
         signal.signal(number, once(_end_on_signal))
     store = SessionStore(config_folder().absolute())
     address = gateway_address(args.gateway) if args.gateway else config.gateway_address
     key = given_key(getattr(args, "key_file", None))
-    # A sign-in elsewhere must not send the key to that gateway.
+    # Don't default to the last gateway used if there's an access key: signing in to another gateway must not cause the
+    # key to be sent there.
     if not args.gateway and not args.is_gateway_set and not key:
         address = usual_address(store, address, is_terminal=sys.stdin.isatty())
-    # `gateways` makes no call, and must also work for a gateway to which no connection is allowed.
+    # `gateways` makes no requests, and must work even if connecting to the gateway isn't allowed.
     is_offline = args.words[:1] == ["gateways"]
     with Gateway(address) if is_offline else connect(config, address, wants_system=args.tls) as gateway:
         shell = Shell(gateway, store, key)
@@ -43,7 +47,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
             return shell.exit_code
         if not sys.stdin.isatty():
             return shell.run_script(text_files.adapted(sys.stdin))
-        # Import the prompt only here, because its library cmd2 takes 0.2 s to load.
+        # Import the prompt lazily, because cmd2 takes 0.2 s to load.
         from cloudgrpc.shell.prompt.line_history import PastLines
         from cloudgrpc.shell.prompt.prompt import Prompt
 
@@ -53,5 +57,5 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
 
 def _end_on_signal(number: int, _frame: object) -> None:
-    """Exit by an exception, so that running transfers delete their temporary files."""
+    """Exit by raising an exception so that running transfers clean up their temporary files."""
     sys.exit(128 + number)

@@ -1,6 +1,6 @@
-"""Run the commands of the shell, for one user at one gateway.
+"""Run shell commands for one user on one gateway.
 
-Every command runs through `Shell._reporting`, which reports its failure and sets the exit code.
+Every command goes through `Shell._reporting`, which reports errors and sets the exit code.
 """
 
 from __future__ import annotations
@@ -49,37 +49,38 @@ log = logging.getLogger(__name__)
 
 PROBE_TIMEOUT_S = 5.0
 
-# `help` waits only this long for the gateway, and then lists every command.
+# How long `help` waits for the gateway before falling back to listing every command.
 HELP_TIMEOUT_S = 2.0
 PAY_HEADING = "Buy storage"
 
-# The prompt shortens a longer path of the current folder.
+# The length above which the prompt shortens the current folder's path.
 PROMPT_LETTERS = 40
 
-# These would send a code or use the stored sign-in before the gateway could refuse the key.
+# Commands that are blocked with an access key. They would send a code or use the saved sign-in before the gateway could
+# reject the key.
 NOT_FOR_KEYS = (*NAMES["session"], "account", "pay")
 
-# With an access key, this stands in the prompt in place of an e-mail address.
+# The label shown in the prompt instead of an email address when using an access key.
 KEY_HOLDER = "access key"
 
 
 class Shell:
-    """Run commands for users of one gateway. An access `key` replaces the sign-in of `store`."""
+    """Runs commands against one gateway. If an access `key` is given, it's used instead of the sign-in in `store`."""
 
     def __init__(self, gateway: Gateway, store: SessionStore, key: str = "") -> None:
         self.gateway = gateway
-        # This is the exit code of the last command.
+        # The exit code of the last command.
         self.exit_code: int = Exit.OK
-        # This is true while the user types commands at the prompt, and false for a script or a single command.
+        # True at the interactive prompt, and False for a script or a single command.
         self.is_prompting = False
-        # This is the number of the script's current line, or 0 if no script runs.
+        # The current line number in the script, or 0 if no script is running.
         self._line = 0
         self._store = store
         self._key = SignIn(KEY_HOLDER, key) if key else None
         self._user = AtStdin()
         self._outages = Outages(gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
         self._sign_in = SignInFlow(gateway, store, self._user)
-        # This holds the current folder of each user, by e-mail address.
+        # Each user's current folder, keyed by email address.
         self._folders: dict[str, WorkingFolder] = {}
         self.commands = CommandTable(self._parts())
 
@@ -90,15 +91,15 @@ class Shell:
 
     @property
     def where(self) -> str:
-        """The path of the current folder, shortened if it is long, or "" if nobody is signed in."""
+        """The current folder's path, shortened if necessary, or "" if no one is signed in."""
         known = self._known()
         path = self._working(known.email).path if known else ""
         return render.printable(path if len(path) <= PROMPT_LETTERS else f"...{path[-PROMPT_LETTERS:]}")
 
     def places(self, *, is_patient: bool = True) -> Places:
-        """Return the signed-in user's drive, in which relative paths start at the current folder.
+        """Return the signed-in user's drive, with relative paths resolved against the current folder.
 
-        `is_patient`: its calls wait for a dropped line. Raises: SessionEnded.
+        If `is_patient` is set, requests wait for a dropped connection to come back. Raises: SessionEnded.
         """
         from cloudgrpc.client.places import Places
 
@@ -107,7 +108,10 @@ class Shell:
         return Places(session, self._working(sign_in.email))
 
     def _retry_s(self) -> float | None:
-        """Return how long to wait even for the first answer. A stored sign-in proves that the address is right."""
+        """Return how long to keep retrying, even if the gateway hasn't responded yet.
+
+        A saved sign-in proves that the address is correct, so the gateway is worth waiting for.
+        """
         chosen_s = chosen_retry_s()
         is_known_line = not self._key and self._known() and not rpc.are_loopback(self.gateway.address)
         return math.inf if chosen_s is None and can_ask() and is_known_line else chosen_s
@@ -127,11 +131,11 @@ class Shell:
             return None
 
     def run(self, words: list[str]) -> bool:
-        """Run a command, report any failure, and set the exit code. Return True if the shell should end."""
+        """Run a command, report any error and set the exit code. Return True if the shell should exit."""
         return self._reporting(partial(self._run_signed_in, words))
 
     def run_line(self, line: str) -> bool:
-        """Do as `run` for a line of the prompt or of a script."""
+        """Run a line from the prompt or a script, in the same way as `run`."""
         return self._reporting(partial(self._run_line, line))
 
     def _run_line(self, line: str) -> None:
@@ -145,7 +149,7 @@ class Shell:
             self._run_signed_in(words)
 
     def _reporting(self, command: Callable[[], None]) -> bool:
-        """Run a command, print its failure, and set the exit code. Return True only if the user leaves the shell."""
+        """Call `command`, print any error and set the exit code. Return True only if the user exits the shell."""
         self.exit_code = Exit.OK
         try:
             command()
@@ -158,14 +162,14 @@ class Shell:
             print("Interrupted.", file=sys.stderr)
             self.exit_code = Exit.INTERRUPTED
         except BrokenPipeError:
-            # The program that reads the output has ended, as in `| head`. Redirect stdout, or Python would report an
-            # error on exit.
+            # The program reading the output has exited, as with `| head`. Redirect stdout so that Python doesn't report
+            # an error on exit.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         except UnicodeEncodeError as error:
             reason = f"can't be encoded as {error.encoding}; use UTF-8 text and a UTF-8 locale, such as LC_ALL=C.UTF-8"
             self.fail(InvalidField(field=error.object, reason=reason))
         except Exception as error:
-            # After a bug, show no traceback, and keep the shell running.
+            # If there's a bug, hide the traceback and keep the shell running.
             log.debug("a command failed unexpectedly", exc_info=True)
             self.fail(Unexpected(fault=f"{type(error).__name__}: {error}"))
         return False
@@ -184,11 +188,11 @@ class Shell:
         return self.exit_code
 
     def fail(self, error: CloudError) -> None:
-        """Print an error with its hint, and with the line number in a script, and set the exit code."""
+        """Print an error with its hint (and its line number, in a script), and set the exit code."""
         self.exit_code = error.exit_code
         where = f"line {self._line}: " if self._line else ""
         if self._key and isinstance(error, TransferStopped) and not self.is_prompting:
-            # The usual hint is a command without the key, in which / would be the whole drive.
+            # The usual hint suggests a command without the access key, where / would mean the whole drive.
             print(
                 render.printable(f"{where}{error}"),
                 "To resume, run the command again with the same access key.",
@@ -199,14 +203,14 @@ class Shell:
         render.print_failure(error, self.is_prompting, where)
 
     def _run_signed_in(self, words: list[str]) -> None:
-        """Run a command. If the session has ended, sign in again and repeat the command.
+        """Run a command. If the session is no longer valid, sign in again and retry.
 
-        A script cannot sign in, so its command fails.
+        A script can't sign in, so the command fails instead.
         """
         try:
             self._run(words)
         except NotOffered:
-            # The server is an older gateway, or no gateway at all, such as a node.
+            # The server is either an older gateway or not a gateway at all (a node, for example).
             if self._known() is None:
                 self._check_gateway()
             raise
@@ -223,19 +227,22 @@ class Shell:
             self._run(words)
 
     def _check_gateway(self) -> None:
-        """Check that a gateway answers, before the user gets advice that assumes one. Raises: as `Gateway.call`."""
+        """Check that a gateway is responding before giving advice that assumes there is one.
+
+        Raises: the same errors as `Gateway.call`.
+        """
         with suppress(CallTooSlow):
             if self.gateway.is_serving(PROBE_TIMEOUT_S) is not None:
                 return
         raise GatewayUnreachable(address=self.gateway.address)
 
     def _run(self, words: list[str]) -> None:
-        """Parse and run one command. With an access key, refuse the commands that need a signed-in person."""
+        """Parse and run a command. With an access key, reject commands that need a signed-in user."""
         command = self._command(words[0])
         try:
             args = command.parser.parse_args(words[1:])
         except SystemExit:
-            # argparse has printed the text of --help. For wrong arguments, `Parser` raises UsageWrong instead.
+            # argparse has printed the --help text. For invalid arguments, `Parser` raises UsageWrong instead.
             return
         if self._key and command.name in NOT_FOR_KEYS:
             raise SessionNeeded
@@ -251,11 +258,11 @@ class Shell:
         raise CommandUnknown(command=name, guess=f"; did you mean {close[0]}?" if close else ".")
 
     def _session(self) -> Session:
-        """Return the current session. Raises: SessionEnded if nobody is signed in."""
+        """Return the current session. Raises: SessionEnded if no one is signed in."""
         return PatientSession(self.gateway, self._signed_in().session_token, self._outages)
 
     def _parts(self) -> list[CommandGroup]:
-        """Return the groups of commands with their headings in `help`. Each group is imported only when it is used."""
+        """Return the command groups and their `help` headings. Each group is imported lazily."""
         return [
             CommandGroup("Your account", NAMES["session"], self._session_commands),
             CommandGroup("Your account", NAMES["account"], self._account_commands),
@@ -368,14 +375,14 @@ class Shell:
         print("For a command's details and examples, type: COMMAND --help")
 
     def _has_nothing_to_pay(self) -> bool:
-        """Return whether the drive is known to sell nothing, and the user has no storage from earlier purchases."""
+        """Return whether the server is known not to sell storage and the user has none from past purchases."""
         from cloudgrpc.client.payments import is_without_purchases, tiers
 
         known = self._known()
         if known is None:
             return False
         try:
-            # An access key may read only the public offer.
+            # Access keys can only read the public price list.
             offer = tiers(self.gateway, "" if self._key else known.session_token, HELP_TIMEOUT_S)
         except CloudError:
             return False
@@ -386,7 +393,7 @@ class Shell:
 
 
 class Leaving(Exception):
-    """Raised by a command to end the shell."""
+    """Raised by a command to exit the shell."""
 
 
 def _help_parser() -> Parser:

@@ -1,1 +1,1 @@
-"""What this process needs of Python and the operating system: memory, clocks, flushes, signals and counters."""
+"""Helpers for Python and the operating system: memory, clocks, flushing, signals and counters."""

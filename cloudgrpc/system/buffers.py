@@ -1,4 +1,4 @@
-"""Allocate the memory for whole chunks."""
+"""Allocate buffers for whole chunks."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ HUGE_PAGE_BYTES = 2 << 20
 
 
 class LargeBuffer(mmap.mmap):
-    """Memory that begins at a page boundary, as direct I/O requires, in huge pages where the system has them.
+    """Page-aligned memory, as required for direct I/O, backed by huge pages where available.
 
-    The kernel then handles three pages for a chunk instead of a thousand. This saves a fifth of the CPU time for
-    writing it, and two thirds of that for reading.
+    With huge pages, the kernel handles three pages per chunk instead of a thousand. This saves a fifth of the CPU time
+    when writing a chunk, and two thirds when reading one.
     """
 
     def __new__(cls, min_bytes: int) -> Self:

@@ -1,7 +1,7 @@
-"""Provide the time to all code of the servers, so that a test can move it.
+"""The source of time for all server code, which tests can replace.
 
-The process has one source of time, which is the machine's clocks unless a test injects others at the start. Only code
-can do that. No setting, environment variable or request changes the clocks.
+Each process has a single time source: the machine's clocks, unless a test injects its own at startup. The clocks can
+only be replaced from code, never by a setting, environment variable or request.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ _clocks = MachineClocks()
 
 
 def use(clocks: MachineClocks) -> None:
-    """Replace the clocks of this process. The caller must let them drive the timers of the event loop, too."""
+    """Replace this process's clocks. The caller must also make them drive the event loop's timers."""
     global _clocks  # noqa: PLW0603 - one for each process, like the event loop's time, with which it must agree
     _clocks = clocks
 
@@ -25,7 +25,7 @@ def source() -> MachineClocks:
 
 
 def monotonic() -> float:
-    """Return seconds that never go back, for durations and deadlines."""
+    """Return monotonic time in seconds, for durations and deadlines."""
     return _clocks.running_s()
 
 
@@ -34,7 +34,7 @@ def monotonic_us() -> int:
 
 
 def wall_us() -> int:
-    """Return the microseconds since 1970 by this machine's clock. For a time that is stored, use the database's."""
+    """Return this machine's Unix time in microseconds. Use the database's clock for stored timestamps."""
     return _clocks.wall()
 
 

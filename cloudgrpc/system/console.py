@@ -1,4 +1,4 @@
-"""Let the standard streams, Ctrl-C and the system's shell work in the same way on Linux, macOS and Windows."""
+"""Make the standard streams, Ctrl-C and the system shell behave the same on Linux, macOS and Windows."""
 
 from __future__ import annotations
 
@@ -19,33 +19,33 @@ if sys.platform == "win32":
 
     ENDING_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
     READER_ENDED = frozenset({errno.EPIPE, errno.EINVAL})
-    # Windows has no escape character, because the backslash belongs to paths.
+    # Windows has no escape character, because the backslash is the path separator.
     ESCAPE = ""
 else:
     ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
     READER_ENDED = frozenset({errno.EPIPE, errno.ESHUTDOWN})
     ESCAPE = "\\"
 
-# This says whether the system's shell expands wildcards before a program gets its arguments.
+# Whether the system shell expands wildcards before passing arguments to a program.
 EXPANDS_WILDCARDS = sys.platform != "win32"
 
 SIGNAL_S = 0.1
 
 
 def adapt_streams() -> bool:
-    """Prepare the streams of Windows. Return whether standard output is its console, which takes no plain bytes.
+    """Set up the Windows streams, and return whether stdout is a console, which doesn't accept raw bytes.
 
-    They get UTF-8 and ANSI escape sequences. An input from NUL is replaced by an empty pipe, so that the program asks
-    no questions. On other systems this does nothing, and returns False.
+    This enables UTF-8 and ANSI escape sequences. If stdin is NUL, it is replaced with an empty pipe so that the program
+    doesn't prompt for input. On other systems, do nothing and return False.
     """
     if sys.platform == "win32":
         for stream in (sys.stdin, sys.stdout, sys.stderr):
-            # The usual code page lacks most letters. The console itself has UTF-8 already.
+            # The default code page lacks most characters. The console itself already uses UTF-8.
             if isinstance(stream, io.TextIOWrapper) and "PYTHONIOENCODING" not in os.environ:
                 stream.reconfigure(encoding="utf-8", errors=stream.errors)
         for descriptor in (1, 2):
             windows.allow_escape_sequences(descriptor)
-        # The device NUL claims to be a terminal, but nobody answers a question there.
+        # NUL claims to be a terminal, but there's no one to answer a prompt.
         if os.isatty(0) and not windows.is_console(0):
             source, sink = os.pipe()
             os.dup2(source, 0)
@@ -56,7 +56,7 @@ def adapt_streams() -> bool:
 
 
 def result_of(future: Future[T]) -> T:
-    """Wait for a result so that Ctrl-C ends the wait. Windows delivers it only between two waits."""
+    """Wait for a future in a way that Ctrl-C can interrupt. Windows only delivers Ctrl-C between waits."""
     if sys.platform == "win32":
         from concurrent.futures import wait
 
@@ -66,14 +66,14 @@ def result_of(future: Future[T]) -> T:
 
 
 def shell_command(command: str, *, is_interactive: bool) -> str | list[str]:
-    """Return what `subprocess` must start to run a line in the system's shell, or for "" to open that shell.
+    """Return `subprocess` arguments that run `command` in the system shell, or open the shell for "".
 
-    `is_interactive` means that a person typed the line, who then gets their own $SHELL instead of /bin/sh.
+    `is_interactive` means that a user typed the command, so their own $SHELL is used instead of /bin/sh.
     """
     if sys.platform == "win32":
         program = os.environ.get("COMSPEC", "cmd.exe")
-        # The command is one string, because `subprocess` would quote a list in a way that cmd.exe does not understand.
+        # Use a single string, because `subprocess` would quote a list in a way that cmd.exe doesn't understand.
         return f'"{program}" /s /c "{command}"' if command else [program]
-    # A script must mean the same for every user.
+    # A script must behave the same for every user.
     program = (is_interactive and os.environ.get("SHELL")) or "/bin/sh"
     return [program, "-c", command] if command else [program]

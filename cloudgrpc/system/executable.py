@@ -1,14 +1,14 @@
 """Handle signals, library paths and temporary files when the program runs as a one-file executable.
 
-At every start, PyInstaller's loader unpacks the executable into a folder, runs the program from there, waits for it,
-and removes the folder:
+On every launch, PyInstaller's loader unpacks the executable into a folder, runs the program from there, waits for it to
+exit, and removes the folder:
 
-  $TMPDIR/_MEI<process ID of the loader in hex><6 letters>/
-    cloudgrpc-unpacked      the first unpacked file; shows that the folder belongs to this program
-    cloudgrpc-running       created when the program runs; each process of this start holds a lock on it
+  $TMPDIR/_MEI<loader's process ID in hex><6 letters>/
+    cloudgrpc-unpacked      the first file unpacked; marks the folder as belonging to this program
+    cloudgrpc-running       created when the program starts; locked by every process using the folder
 
-If the loader is killed, the folder remains. The next start removes it if its loader has ended and nobody holds the
-lock.
+If the loader is killed, the folder is left behind. The next launch removes it, provided that its loader has exited and
+no process holds the lock.
 """
 
 from __future__ import annotations
@@ -36,27 +36,27 @@ LOCK = "cloudgrpc-running"
 NAME = re.compile(r"_MEI([0-9A-Fa-f]{8})\w{6}")
 LIBRARIES = "LD_LIBRARY_PATH"
 
-# This variable tells child processes of this program that they run from the same folder.
+# The environment variable that tells our child processes that they share their parent's unpacked folder.
 UNPACKED_AT = "_CLOUDGRPC_UNPACKED_AT"
 
-# This is PR_SET_PDEATHSIG, from linux/prctl.h.
+# PR_SET_PDEATHSIG, from linux/prctl.h.
 DEATH_SIGNAL = 1
 
-# If a folder changed within this time, its loader may still be unpacking it.
+# A folder modified within this time may still be being unpacked by its loader.
 UNPACKING_S = 60.0
 
-# The same signal within this time is not a new one, but was forwarded by the loader.
+# A signal repeated within this time is treated as a duplicate forwarded by the loader.
 SAME_S = 0.5
 
 LOOK_S = 0.5
 
 
 def settle_in() -> None:
-    """Prepare signals, library paths and the unpacked folder.
+    """Set up signals, library paths and the unpacked folder.
 
-    Every process calls this once, before anything else.
+    Every process calls this once, before doing anything else.
     """
-    # `__main__` has removed Python's handler for the start, so it is restored here.
+    # Restore Python's SIGINT handler, which `__main__` removed during startup.
     if signal.getsignal(signal.SIGINT) is signal.SIG_DFL:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     if not getattr(sys, "frozen", False):
@@ -64,10 +64,10 @@ def settle_in() -> None:
     _restore_library_path()
     folder = Path(getattr(sys, "_MEIPASS", ""))
     loader = loader_of(folder)
-    # There is no loader if the executable was built as a folder, which needs no unpacking.
+    # A one-folder build doesn't need unpacking, so it has no loader.
     if loader is None:
         return
-    # This is a child process that runs from its parent's folder, so it only keeps that folder from being removed.
+    # A child process running from its parent's folder only needs to keep that folder from being removed.
     if os.environ.get(UNPACKED_AT) == str(folder):
         _lock_shared_folder(folder)
         return
@@ -81,10 +81,10 @@ def settle_in() -> None:
 
 
 def once(handle: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a signal handler that ignores a second signal within SAME_S seconds, if a loader started this process.
+    """Wrap a signal handler to ignore repeats within `SAME_S` seconds, if a loader started this process.
 
-    Ctrl-C in a terminal sends a signal to this process and to the loader, which forwards it to this process. The second
-    signal would interrupt the work that the first one started, such as stopping the child processes.
+    Ctrl-C in a terminal signals both this process and the loader, which forwards the signal to this process. The
+    duplicate would interrupt the work started by the first signal, such as stopping child processes.
     """
     if loader_of(Path(getattr(sys, "_MEIPASS", ""))) is None:
         return handle
@@ -101,26 +101,25 @@ def once(handle: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _ignore_signals() -> None:
-    """Ignore further signals while Python ends.
+    """Ignore further signals while Python shuts down.
 
-    Python has removed its handlers by then. A signal that the loader forwards late would change the exit code.
+    Python has removed its handlers by then, so a late signal forwarded by the loader would change the exit code.
     """
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
 
 
 def loader_of(folder: Path) -> int | None:
-    """Return the process ID of the loader that unpacked this folder. Return None for any other folder."""
+    """Return the process ID of the loader that unpacked `folder`, or None if it isn't an unpacked folder."""
     found = NAME.fullmatch(folder.name)
     return int(found[1], 16) if found else None
 
 
 def start_own(words: Sequence[str], environment: Mapping[str, str], **options: Any) -> subprocess.Popen[Any]:
-    """Start this program with other arguments. `options` are those of `subprocess.Popen`.
+    """Start this program as a subprocess with the given arguments, passing `options` to `subprocess.Popen`.
 
-    The child gets `environment`, and the variables with which it finds this code. None of those is a secret.
-
-    The child inherits no other variables of this process.
+    The child gets `environment`, plus the variables it needs to find this code, none of which are secret. It doesn't
+    inherit any other variables from this process.
     """
     import subprocess
 
@@ -137,9 +136,9 @@ def start_own(words: Sequence[str], environment: Mapping[str, str], **options: A
 
 
 def library_path() -> dict[str, str]:
-    """Return the environment variable that tells child processes of this program where the bundled libraries are.
+    """Return the environment variable that points our own child processes to the bundled libraries.
 
-    Never pass it to other programs, because they need the system's own libraries.
+    Never pass it to other programs, because they need the system libraries.
     """
     folder = getattr(sys, "_MEIPASS", "")
     if not folder or sys.platform != "linux":
@@ -158,8 +157,8 @@ def sweep(parent: Path, own: Path) -> list[Path]:
 def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
     """Remove a folder if it belongs to this program and is unused. Return whether it was removed.
 
-    The file MARK shows that the folder is this program's. It is unused if its loader has ended and nobody holds its
-    LOCK. `own_loader` is the process ID of this start's loader.
+    The `MARK` file identifies the folder as ours. A folder is unused if its loader has exited and no process holds its
+    `LOCK`. `own_loader` is the process ID of the current loader.
     """
     with contextlib.suppress(OSError), contextlib.ExitStack() as files:
         status = folder.lstat()
@@ -167,15 +166,15 @@ def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
         if status.st_uid != os.geteuid() or folder.is_symlink():
             return False
         loader = loader_of(folder) or 0
-        # If another folder names the process ID of this start's loader, it is from an earlier start: containers reuse
-        # these IDs.
+        # Containers reuse process IDs, so another folder named after the current loader's ID is left over from an
+        # earlier launch.
         if loader != own_loader and not _is_gone(loader, mark.st_mtime):
             return False
         try:
             lock = files.enter_context((folder / LOCK).open("rb"))
         except FileNotFoundError:
-            # The program in this folder has not started yet. Its loader may run in another container, where this
-            # process cannot see it.
+            # The program in this folder hasn't started yet. Its loader may be running in another container, where this
+            # process can't see it.
             if abs(time.time() - status.st_mtime) < UNPACKING_S:
                 return False
         else:
@@ -198,9 +197,9 @@ def _is_free(lock: int) -> bool:
 
 
 def _is_gone(loader: int, unpacked_at: float) -> bool:
-    """Return whether the loader of a folder has ended.
+    """Return whether a folder's loader has exited.
 
-    A zombie has ended. If the process is younger than the folder, it is another program with the same process ID.
+    A zombie counts as exited. A process that is newer than the folder is a different program reusing the process ID.
     """
     try:
         os.kill(loader, 0)
@@ -213,21 +212,21 @@ def _is_gone(loader: int, unpacked_at: float) -> bool:
     except OSError:
         # macOS has no /proc.
         return False
-    # `fields[18]` is the start time of the process, in clock ticks since the boot.
+    # `fields[18]` is the process's start time, in clock ticks since boot.
     began_at = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(fields[18]) / os.sysconf("SC_CLK_TCK")
     return state in "ZX" or began_at > unpacked_at + 1
 
 
 def _lock_own_folder(folder: Path) -> None:
-    """Lock the unpacked folder until this process ends.
+    """Lock the unpacked folder until this process exits.
 
-    If the file system does not support locks, other starts only check whether the loader still runs.
+    If the file system doesn't support locks, other launches only check whether the loader is still running.
     """
     new = folder / f"{LOCK}-new"
     with contextlib.suppress(OSError):
         new.touch(mode=0o600)
         _lock(new)
-        # The file is renamed after it is locked, so that it never exists under its name without a lock.
+        # Rename the file after locking it, so that it never exists unlocked under its final name.
         new.rename(folder / LOCK)
         # This lock keeps systemd-tmpfiles from deleting old files in the folder.
         _lock(folder)
@@ -246,9 +245,9 @@ def _lock(path: Path) -> None:
 
 
 def _end_with_loader(loader: int) -> None:
-    """Make this process end when its loader dies. So `kill -9` on the loader also stops the program.
+    """Make this process exit when its loader dies, so that `kill -9` on the loader also stops the program.
 
-    Child processes of this program notice the end at their standard input.
+    Our child processes detect the exit through their standard input.
     """
     if sys.platform == "linux":
         import ctypes
@@ -256,7 +255,7 @@ def _end_with_loader(loader: int) -> None:
         ctypes.CDLL(None).prctl(DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
     else:
         threading.Thread(target=_watch, args=(loader,), name="loader", daemon=True).start()
-    # The loader may have ended before the lines above took effect.
+    # The loader may have exited before the code above took effect.
     if os.getppid() != loader:
         os.kill(os.getpid(), signal.SIGKILL)
 
@@ -268,9 +267,9 @@ def _watch(loader: int) -> None:
 
 
 def _restore_library_path() -> None:
-    """Restore the library path that the user had set.
+    """Restore the user's original library path.
 
-    This process has already loaded the bundled libraries. Programs that it starts need the system's libraries.
+    This process has already loaded the bundled libraries, and any programs it starts need the system libraries.
     """
     before = os.environ.pop(f"{LIBRARIES}_ORIG", None)
     os.environ.pop(LIBRARIES, None)

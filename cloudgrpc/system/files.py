@@ -1,4 +1,4 @@
-"""Open, lock, read and rename local files in the same way on Linux, macOS and Windows. Functions raise OSError."""
+"""Open, lock, read and rename local files portably on Linux, macOS and Windows. These functions raise OSError."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 
 # Windows has no Unix permission bits.
 HAS_MODES = sys.platform != "win32"
-# Windows lets only administrators and developers create links.
+# On Windows, only administrators and developers can create symlinks.
 HAS_LINKS = HAS_MODES
 TIME_STEP_NS = 100 if sys.platform == "win32" else 1
 SEPARATORS = ("/", os.sep)
 SHORT_NAME = "is the short name of another file or folder on this disk"
 
-# In a reparse tag of Windows, this bit marks links and junctions.
+# The bit in a Windows reparse tag that marks symlinks and junctions.
 NAME_SURROGATE = 0x2000_0000
 
 OWN_DESCRIPTORS = Path("/proc/self/fd")
@@ -46,24 +46,24 @@ def cache_folder() -> Path:
 
 
 def open_for_reading(path: Path) -> int:
-    """Open anything without waiting, and without hindering programs that write, rename or delete it."""
+    """Open any kind of file without blocking, while letting other programs write, rename or delete it."""
     if sys.platform == "win32":
         return windows.open_file(path, windows.READ, windows.SHARE_ALL, flags=windows.ALSO_FOLDERS)
-    # Without O_NONBLOCK, opening a FIFO would wait for someone to write into it.
+    # Without O_NONBLOCK, opening a FIFO would block until there's a writer.
     return os.open(path, os.O_RDONLY | os.O_NONBLOCK)
 
 
 def create(path: str, mode: int) -> int:
-    """Create a file that does not exist yet. It can be renamed and deleted while it is open."""
+    """Create a file that must not already exist. It can be renamed or deleted while it is open."""
     if sys.platform == "win32":
         return _open_alone(path, windows.CREATE_NEW)
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, mode)
 
 
 def create_unnamed(folder: Path, mode: int) -> int | None:
-    """Create a file that vanishes with this process unless `give_name` is called. Only Linux can do that.
+    """Create a file that disappears when this process exits, unless `give_name` is called (Linux only).
 
-    Return None if that fails for any reason. The caller then uses `create`, which reports a real fault.
+    Return None if this fails for any reason. The caller then falls back to `create`, which reports any real error.
     """
     flag = getattr(os, "O_TMPFILE", None)
     if flag is None or not OWN_DESCRIPTORS.is_dir():
@@ -75,8 +75,8 @@ def create_unnamed(folder: Path, mode: int) -> int | None:
 
 
 def give_name(descriptor: int, path: Path) -> None:
-    """Give a file from `create_unnamed` a name that does not exist yet."""
-    # Python follows the link to the open file only if it is given the descriptor of a folder.
+    """Link a file from `create_unnamed` to `path`, which must not already exist."""
+    # Python only follows the symlink to the open file if it is given a directory descriptor.
     descriptors = os.open(OWN_DESCRIPTORS, os.O_RDONLY)
     try:
         os.link(str(descriptor), path, src_dir_fd=descriptors, follow_symlinks=True)
@@ -85,10 +85,10 @@ def give_name(descriptor: int, path: Path) -> None:
 
 
 def write_private(path: Path, pieces: Iterable[bytes]) -> None:
-    """Create or replace a file that only its owner can read. Until all of it is on disk, `path` stays unchanged.
+    """Create or replace a file that only its owner can read. `path` is unchanged until all data is on disk.
 
-    Where it can, the content goes into a file without a name, so that a killed process leaves no part of a backup or
-    an export behind.
+    Where possible, the content is written to an unnamed file, so that a killed process doesn't leave a partial backup
+    or export behind.
     """
     temporary = path.parent / f".{path.stem[:64]}-{os.urandom(4).hex()}"
     unnamed = create_unnamed(path.parent, 0o600)
@@ -107,10 +107,11 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
 
 
 def open_locked(path: str, mode: int) -> int | None:
-    """Open or create a file, lock it until it is closed, and return its descriptor. `mode` applies to a new file.
+    """Open or create a file, lock it until it is closed, and return its descriptor.
 
-    Return None if another process holds it, the disk has no locks, or the name is that of a link or special file.
-    Downloads use this for their partial files. On Windows, the way of opening is the lock.
+    `mode` applies if the file is created. Return None if another process holds the lock, the disk doesn't support
+    locks, or the path is a link or special file. Downloads use this for their partial files. On Windows, the sharing
+    mode serves as the lock.
     """
     try:
         if sys.platform == "win32":
@@ -127,7 +128,7 @@ def open_locked(path: str, mode: int) -> int | None:
         if stat.S_ISREG(state.st_mode) and not is_link(state):
             if sys.platform != "win32":
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                # Another process may have finished the file and removed it a moment ago.
+                # Another process may have just finished with the file and removed it.
                 is_gone = not is_at(path, descriptor)
             if not is_gone:
                 return descriptor
@@ -136,7 +137,7 @@ def open_locked(path: str, mode: int) -> int | None:
 
 
 def is_at(path: str, descriptor: int) -> bool:
-    """Return whether an open file still has this name."""
+    """Return whether `path` still refers to the open file."""
     try:
         return os.path.samestat(os.lstat(path), os.fstat(descriptor))
     except FileNotFoundError:
@@ -145,11 +146,11 @@ def is_at(path: str, descriptor: int) -> bool:
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """Wait for the lock of a file that serves only this purpose, and hold it during the block."""
+    """Wait for an exclusive lock on a dedicated lock file, and hold it for the duration of the block."""
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     try:
         if sys.platform == "win32":
-            # Only Windows uses this library, because it is slow to import, and elsewhere the lock is a single call.
+            # This library is slow to import, so it's only used on Windows. Elsewhere, locking takes a single call.
             from filelock import lock_descriptor
 
             lock_descriptor(descriptor)
@@ -161,14 +162,14 @@ def locked(path: Path) -> Iterator[None]:
 
 
 def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
-    """Read into `buffer` from byte `offset` on, and return the count. Several threads may do so at once."""
+    """Read into `buffer` starting at `offset`, and return the number of bytes read. This is thread-safe."""
     if sys.platform == "win32":
         return windows.read_at(descriptor, buffer, offset)
     return os.preadv(descriptor, [buffer], offset)
 
 
 def replace(source: str | Path, target: Path) -> None:
-    """Rename a file in one step, also onto an existing one."""
+    """Rename a file atomically, replacing the target if it exists."""
     if sys.platform == "win32":
         if is_short_name(target):
             raise OSError(errno.EEXIST, SHORT_NAME, os.fspath(target))
@@ -178,14 +179,17 @@ def replace(source: str | Path, target: Path) -> None:
 
 
 def is_short_name(path: Path) -> bool:
-    """Return whether Windows has given this name, such as PROGRA~1, to something else as a second name."""
+    """Return whether the name is a Windows short name, such as PROGRA~1, for another file or folder."""
     if sys.platform == "win32":
         return windows.is_short_name(path)
     return False
 
 
 def set_time(what: Path | int, state: os.stat_result, modified_ns: int) -> None:
-    """Set the time of change of a path or an open file, whose state is `state`. No link is followed."""
+    """Set the modification time of a path or descriptor without following links.
+
+    `state` is the file's stat result.
+    """
     if sys.platform != "win32":
         os.utime(what, ns=(state.st_atime_ns, modified_ns), follow_symlinks=isinstance(what, int))
     elif not is_link(state):
@@ -193,7 +197,7 @@ def set_time(what: Path | int, state: os.stat_result, modified_ns: int) -> None:
 
 
 def changed_ns(path: Path, state: os.stat_result) -> int:
-    """Return when the system last noted any change of a file, or 0. On Windows, `st_ctime` is the time of creation."""
+    """Return when a file last changed in any way, or 0. On Windows, `st_ctime` is the creation time."""
     if sys.platform == "win32":
         with suppress(OSError):
             return windows.changed_ns(path)
@@ -202,7 +206,7 @@ def changed_ns(path: Path, state: os.stat_result) -> int:
 
 
 def is_link(what: Path | os.stat_result) -> bool:
-    """Return whether this is a symbolic link, or a junction of Windows, which otherwise looks like a folder."""
+    """Return whether this is a symlink or a Windows junction, which otherwise looks like a folder."""
     try:
         state = what.lstat() if isinstance(what, Path) else what
     except (OSError, ValueError):
@@ -211,14 +215,14 @@ def is_link(what: Path | os.stat_result) -> bool:
 
 
 def is_in_use(error: BaseException) -> bool:
-    """Return whether an error means that another program keeps others away from the file."""
+    """Return whether an error means that another program has locked the file."""
     if sys.platform == "win32":
         return isinstance(error, OSError) and error.winerror in {windows.SHARING_VIOLATION, windows.LOCK_VIOLATION}
     return False
 
 
 def spare_length(path: Path) -> int:
-    """Return by how much a path could be longer before this system refuses it."""
+    """Return how much longer a path could be before it exceeds the system's length limit."""
     if sys.platform == "win32":
         whole = os.path.abspath(path)  # noqa: PTH100 - Windows counts it without ".."
         is_long = windows.has_long_paths() or whole.startswith("\\\\?\\")
@@ -235,13 +239,13 @@ def _user_folder(variable: str, usual: str, on_windows: str) -> Path:
         import platformdirs
 
         return platformdirs.user_config_path("cloudgrpc", appauthor=False) / on_windows
-    # This path also applies to macOS, where platformdirs would choose another place.
+    # Use this path on macOS too, where platformdirs would choose a different one.
     return Path(usual).expanduser() / "cloudgrpc"
 
 
 if sys.platform == "win32":
 
     def _open_alone(path: str, creation: int) -> int:
-        """Open a file so that nobody else can write to it, which serves as its lock."""
+        """Open a file with exclusive write access, which serves as a lock."""
         share = windows.SHARE_READ | windows.SHARE_DELETE
         return windows.open_file(path, windows.READ | windows.WRITE, share, creation, windows.NO_FOLLOW)

@@ -1,4 +1,4 @@
-"""Wait until a file or a folder's names would survive a power failure. Every function raises OSError."""
+"""Flush files and folder entries to disk so that they survive a power failure. These functions raise OSError."""
 
 from __future__ import annotations
 
@@ -11,12 +11,13 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-# How a file system says that it lacks a kind of flush, as shares do. Any other error means that data may be lost.
+# Errors meaning that a file system, such as a network share, doesn't support this kind of flush. Any other error means
+# that data may be lost.
 UNSUPPORTED = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL, errno.ENOSYS})
 
 
 def flush(descriptor: int, *, with_times: bool = True) -> None:
-    """Flush a file's bytes and length. Leaving out its times is faster on Linux."""
+    """Flush a file's contents and size. Skipping its timestamps is faster on Linux."""
     if _flush_drive(descriptor):
         return
     if sys.platform == "linux" and not with_times:
@@ -28,16 +29,16 @@ def flush(descriptor: int, *, with_times: bool = True) -> None:
 def flush_each(descriptors: Sequence[int]) -> None:
     for descriptor in descriptors:
         os.fsync(descriptor)
-    # Emptying a drive's cache is slow, and covers all files that fsync has passed to it.
+    # Flushing a disk's cache is slow, but a single flush covers every file that fsync has sent to that disk.
     for descriptor in {os.fstat(each).st_dev: each for each in descriptors}.values():
         _flush_drive(descriptor)
 
 
 def flush_folder(folder: Path) -> None:
-    """Flush the names in a folder, where the system has a way to do so.
+    """Flush a folder's entries, if the system supports it.
 
-    A file that was created, renamed or deleted is durable only after this. Windows and some network file systems cannot
-    flush a folder, which is no error.
+    Creating, renaming or deleting a file is only durable after this call. Windows and some network file systems can't
+    flush a folder, which isn't treated as an error.
     """
     if sys.platform == "win32":
         return
@@ -52,7 +53,7 @@ def flush_folder(folder: Path) -> None:
 
 
 def _flush_drive(descriptor: int) -> bool:
-    """On macOS, flush a file and the drive's own cache, which fsync leaves alone there. Return whether it was done."""
+    """On macOS, flush a file and the disk's cache, which fsync skips there. Return whether it was flushed."""
     if sys.platform != "darwin":
         return False
     import fcntl

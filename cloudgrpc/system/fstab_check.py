@@ -1,4 +1,4 @@
-"""Find the faults in a file like /etc/fstab with the system's own parser, `findmnt --verify`."""
+"""Find errors in /etc/fstab or a similar file using the system's own parser, `findmnt --verify`."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ FSTAB = Path("/etc/fstab")
 
 
 def find_invalid_lines(path: Path) -> list[str]:
-    """Return the lines that can't be parsed. systemd misreads such a line, which can stop the next boot.
+    """Return the lines that can't be parsed. systemd misreads these, which can prevent the next boot.
 
-    A line for an absent disk is valid, although findmnt reports that too.
+    A line for a missing disk is valid, even though findmnt reports it too.
     """
     findmnt = shutil.which("findmnt")
     if not (findmnt and path.exists()):

@@ -1,4 +1,4 @@
-"""Let one command use both the operator's own files and the drive's, which may belong to different users."""
+"""Let a command access both the admin's files and the server's files, which may belong to different users."""
 
 from __future__ import annotations
 
@@ -13,19 +13,22 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Invocation:
-    """How the operator has started a command. The defaults fit unless she used sudo on a machine of `setup`."""
+    """How the admin started a command. The defaults apply unless they used sudo on a machine installed by `setup`."""
 
-    # She typed the command in this folder.
+    # The folder the admin ran the command from.
     folder: Path = Path()
-    # Within this block, the process has the rights of the drive's services. Import modules before it.
+    # A context manager that runs its block with the service user's permissions. Import modules before entering it.
     as_service: Callable[[], AbstractContextManager[None]] = nullcontext
-    # This is the home of the services' user, if the process has kept the rights of root.
+    # The service user's home folder, if the process has kept root privileges.
     service_home: Path | None = None
-    # These are the IDs of the user who called sudo, and of her group.
+    # The user and group IDs of the user who ran sudo.
     owner: tuple[int, int] | None = None
 
     def rights_for(self, path: Path) -> AbstractContextManager[None]:
-        """Return the block in which to use a path. Root must not follow links that the services' user can plant."""
+        """Return a context manager that applies the right permissions for accessing `path`.
+
+        Root must not follow symlinks that the service user could have planted.
+        """
         if self.service_home and path.absolute().is_relative_to(self.service_home):
             return self.as_service()
         return nullcontext()

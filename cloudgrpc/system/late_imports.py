@@ -1,7 +1,7 @@
-"""Import gRPC and protobuf without the parts that clients never use, which take a quarter of their start.
+"""Import gRPC and protobuf without the parts that clients never use, which take a quarter of a client's startup time.
 
-Both libraries get stand-ins for these modules. A stand-in imports the real module if it is used after all. Only the
-command line may do this, because it owns its process.
+Both libraries get lazy placeholders for these modules. A placeholder imports the real module if it does get used. Only
+the command-line program may do this, because it owns its process.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ UNUSED = ("asyncio", "grpc.aio", "google.protobuf.internal.python_message")
 
 class _StandIn(ModuleType):
     def __getattr__(self, name: str) -> object:
-        # The import system asks for such names, which must not trigger the real import.
+        # The import system looks up dunder attributes, which must not trigger the real import.
         if name.startswith("__"):
             raise AttributeError(name)
         return getattr(self._real(), name)
@@ -40,10 +40,10 @@ class _StandIn(ModuleType):
 
 
 def import_grpc() -> None:
-    """Import the gRPC stubs while stand-ins replace the modules in UNUSED, so that the program starts faster.
+    """Import the gRPC stubs with placeholders for the modules in `UNUSED`, to speed up startup.
 
-    The stand-ins are withdrawn afterwards, and later imports get the real modules. Nothing is done if the process has a
-    second thread, which could meet a stand-in.
+    The placeholders are removed afterwards, so later imports get the real modules. Do nothing if another thread is
+    running, because it could import a placeholder.
     """
     if threading.active_count() > 1:
         return

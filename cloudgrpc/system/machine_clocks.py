@@ -1,4 +1,4 @@
-"""Read the clocks of this machine. Whole numbers are microseconds."""
+"""Read this machine's clocks. Integer times are in microseconds."""
 
 from __future__ import annotations
 
@@ -11,43 +11,46 @@ import sys
 import time
 from pathlib import Path
 
-# adjtimex(2) returns this state if the clock is not synchronized.
+# The state that adjtimex(2) returns if the clock isn't synchronised.
 TIME_ERROR = 5
 
-# prctl(2) defines this option.
+# An option defined in prctl(2).
 PR_SET_DUMPABLE = 4
 
 TRIAL_S = 10
 
 
 class _Timex(ctypes.Structure):
-    """Linux's `struct timex`, of which only the time is needed. Each field before it takes the space of a long."""
+    """Linux's `struct timex`. Only the time is needed, and each preceding field occupies the space of a long."""
 
     _fields_ = (("before", ctypes.c_long * 9), ("seconds", ctypes.c_long), ("after", ctypes.c_char * 256))
 
 
 class MachineClocks:
-    """The clocks of this machine, one method each, so that tests can hand in others."""
+    """This machine's clocks, with one method per clock so that tests can substitute their own."""
 
     def wall(self) -> int:
         return time.time_ns() // 1000
 
     def monotonic(self) -> int:
-        """Return the time of a clock that nobody can set, and that keeps running while the machine sleeps."""
+        """Return the time on a clock that can't be set and keeps running while the machine is asleep."""
         return time.clock_gettime_ns(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)) // 1000
 
     def running_s(self) -> float:
-        """Return the seconds by which the event loop's timers run. They may stand still while the machine sleeps."""
+        """Return the event loop's time in seconds. This clock may pause while the machine is asleep."""
         return time.monotonic()
 
     def synchronized(self) -> int | None:
-        """Return the kernel's time if it follows a time server, otherwise None. Setting the clock ends that state."""
+        """Return the kernel's time if it is synchronised with a time server, otherwise None.
+
+        Setting the clock clears the synchronised state.
+        """
         state, at = kernel_clock()
         return None if state in (None, TIME_ERROR) else at
 
 
 def kernel_clock() -> tuple[int | None, int]:
-    """Return the state of the clock according to Linux, or None if it is unknown, and the kernel's time."""
+    """Return the clock state reported by Linux (None if unknown) and the kernel's time."""
     if sys.platform != "linux" or not may_ask_kernel():
         return None, 0
     return _adjtimex()
@@ -55,9 +58,10 @@ def kernel_clock() -> tuple[int | None, int]:
 
 @functools.cache
 def may_ask_kernel() -> bool:
-    """Return whether this process survives adjtimex. Call it before any thread starts, because it may fork.
+    """Return whether calling adjtimex is safe. This may fork, so call it before starting any threads.
 
-    A filter of systemd may allow the call, refuse it, or kill the caller. Only a trial in a child process tells which.
+    A systemd system call filter may allow the call, reject it, or kill the caller. The only way to find out is to try
+    it in a child process.
     """
     if not _is_filtered():
         return True
@@ -76,7 +80,7 @@ def may_ask_kernel() -> bool:
 
 
 def _adjtimex() -> tuple[int | None, int]:
-    # With a structure of zeros, the call only reads.
+    # With a zeroed struct, the call is read-only.
     timex = _Timex()
     state = int(ctypes.CDLL(None).adjtimex(ctypes.byref(timex)))
     return (state if state >= 0 else None), timex.seconds * 1_000_000
@@ -91,7 +95,7 @@ def _is_filtered() -> bool:
 
 @functools.cache
 def clock_id() -> str:
-    """Return a name that is equal for all processes with the same clock, also in different containers."""
+    """Return an ID shared by all processes that use the same clock, even in different containers."""
     try:
         name = Path("/proc/sys/kernel/random/boot_id").read_bytes()
     except OSError:

@@ -1,4 +1,4 @@
-"""Count the requests, transfers and repairs of this process, for Prometheus and for the dashboard."""
+"""Count this process's requests, transfers and repairs for Prometheus and the dashboard."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from functools import cache
 from prometheus_client import CollectorRegistry, Counter, Histogram, disable_created_metrics
 
 PREFIX = "cloudgrpc"
-# Upper bounds of the histogram's buckets. Most calls take milliseconds, but transfers can take minutes.
+# Upper bounds of the histogram buckets. Most requests take milliseconds, but transfers can take minutes.
 SECONDS = (0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60, 600)
 
 
 class Meters:
-    """All counters of this process. Counting is thread-safe."""
+    """All of this process's counters. Updates are thread-safe."""
 
     def __init__(self) -> None:
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the series of each counter

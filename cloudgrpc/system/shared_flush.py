@@ -1,4 +1,4 @@
-"""Wait once for the disk until many small files are on it."""
+"""Flush many small files with a single wait for the disk."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 
 MIN_FILES = 4
 
-# `syncfs` is used only below this backlog, because it also waits for large downloads and for the writes of other
-# programs.
+# The largest write backlog at which `syncfs` is used, since it also waits for large downloads and other programs'
+# writes.
 MAX_UNWRITTEN_KIB = 16 << 10
 
-# Before this version, `syncfs` did not report every failure.
+# Before this version, `syncfs` didn't report all errors.
 OLDEST_LINUX = (5, 17)
 
 # Other file systems may ignore `syncfs`, as FUSE does.
@@ -32,30 +32,32 @@ MOUNTS = Path("/proc/self/mountinfo")
 
 
 def flush_all(handles: Sequence[int]) -> None:
-    """Flush files, which must be given in the order in which they were opened. Raises: OSError.
+    """Flush files, which must be listed in the order they were opened. Raises: OSError.
 
-    One `syncfs` serves all files where that is safe, and it reports only the failures since the first file was opened.
-    Otherwise each file is flushed by itself.
+    Where it's safe, a single `syncfs` flushes all the files. It only reports errors that occurred since the first file
+    was opened. Otherwise, each file is flushed separately.
     """
     if flush_at_once(handles):
         return
     if sys.platform == "linux":
         with suppress(OSError):
-            # This advice starts the writing of all files, so that they share one commit of the file system's journal.
+            # Start writeback for all the files, so that they share a single journal commit.
             for handle in handles:
                 os.posix_fadvise(handle, 0, 0, os.POSIX_FADV_DONTNEED)
     flush_each(handles)
 
 
 def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KIB) -> bool:
-    """Flush all files with one `syncfs`. Where that would be unsafe or slow, do nothing and return False.
+    """Flush all the files with a single `syncfs`, or do nothing and return False if that's unsafe or slow.
 
-    `handles` must be in the order in which they were opened. `syncfs` flushes the whole file system, so it is used only
-    while the machine has at most `max_unwritten_kib` waiting to be written. Raises: OSError.
+    `handles` must be in the order they were opened. `syncfs` flushes the whole file system, so it's only used if the
+    machine has at most `max_unwritten_kib` waiting to be written.
+
+    Raises: OSError.
     """
     if len(handles) < MIN_FILES or not _suits_syncfs(handles, max_unwritten_kib):
         return False
-    # This call reports the failures of all files since the first one was opened.
+    # This reports write errors on any file since the first one was opened.
     _syncfs(handles[0])
     # Without a journal, ext4 would leave the last blocks in the disk's cache.
     os.fsync(handles[0])
@@ -63,10 +65,10 @@ def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN
 
 
 def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
-    """Return whether one `syncfs` would flush these files reliably and quickly.
+    """Return whether a single `syncfs` would flush these files reliably and quickly.
 
-    They must all lie on one file system that honours the call. It also waits for other programs' writes, so the
-    machine's unwritten data must not exceed `max_unwritten_kib`.
+    The files must all be on the same file system, which must support `syncfs`. The call also waits for other programs'
+    writes, so the machine's unwritten data must not exceed `max_unwritten_kib`.
     """
     if sys.platform != "linux" or _libc() is None:
         return False
@@ -81,7 +83,7 @@ def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
 
 @functools.cache
 def _libc() -> Any:
-    """Return the C library, or None unless it has a reliable `syncfs`."""
+    """Return the C library if a reliable `syncfs` is available, otherwise None."""
     if sys.platform != "linux":
         return None
     try:

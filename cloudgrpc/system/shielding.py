@@ -1,6 +1,7 @@
-"""Wait for work that must go on if its caller is cancelled.
+"""Wait for work that must continue even if its caller is cancelled.
 
-Since Python 3.14, `asyncio.shield` logs a traceback if such work then fails, even with an expected error.
+Since Python 3.14, `asyncio.shield` logs a traceback if the work fails after the cancellation, even for an expected
+error.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ T = TypeVar("T")
 
 
 async def shielded(work: asyncio.Future[T]) -> T:
-    """Return the result of `work`, or raise its error. If the caller is cancelled, its outcome is discarded."""
+    """Return the result of `work` or raise its exception. If the caller is cancelled, discard the outcome."""
     if not work.done():
         work.add_done_callback(retrieve_error)
         await asyncio.wait({work})
@@ -20,6 +21,6 @@ async def shielded(work: asyncio.Future[T]) -> T:
 
 
 def retrieve_error(work: asyncio.Future[Any]) -> None:
-    """Retrieve the error of ended work, because the event loop reports errors that nobody retrieved."""
+    """Retrieve a finished future's exception, so that the event loop doesn't log it as never retrieved."""
     if not work.cancelled():
         work.exception()

@@ -1,6 +1,6 @@
-"""Ask Linux how many bytes this process's TCP connections to one address have moved.
+"""Ask Linux how many bytes this process's TCP connections to an address have transferred.
 
-gRPC reports a message only when it is complete, so the system is the only one to know whether a long one advances.
+gRPC only reports a message once it is complete, so only the kernel knows whether a large message is making progress.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Callable, Collection
 
-# A place is an IP address and a port.
+# An IP address and a port.
 Place = tuple[str, int]
 
 Peers = Callable[[], Collection[Place]]
@@ -21,39 +21,40 @@ Peers = Callable[[], Collection[Place]]
 # tcpi_bytes_acked and tcpi_bytes_received in `struct tcp_info`, since Linux 4.1. See tcp(7).
 TCP_INFO = struct.Struct("=120xQQ")
 
-# Two searches among all open files are at least this far apart.
+# The minimum interval between scans of all open file descriptors.
 SEARCH_S = 1.0
 
 RESOLVE_S = 60.0
 
 
 class TcpCounters:
-    """`carriers` returns the peers of connections that carry those to `host:port`. They are counted instead."""
+    """Byte counters for the TCP connections to `host:port`, or for the tunnels that carry them."""
 
     def __init__(self, host: str, port: int, carriers: Peers = tuple) -> None:
-        """Count the connections to `host:port`, or those to the peers that `carriers` returns, if it returns any.
+        """Count traffic to `host:port`, or to the peers returned by `carriers` if there are any.
 
-        Carriers are connections, such as tunnels, through which the traffic to that address passes.
+        A carrier is a connection, such as a tunnel, that carries the traffic for that address.
         """
         self._host = host.strip("[]")
         self._port = port
         self._carriers = carriers
         self._addresses: set[str] = set()
-        # The keys are a connection's file descriptor and its two ports.
+        # Keyed by each connection's file descriptor and its two ports.
         self._counts: dict[tuple[int, int], tuple[int, int]] = {}
         self._searched_at = -RESOLVE_S
         self._resolved_at = -RESOLVE_S
         self._was_still = True
 
     def moved(self) -> tuple[int, int] | None:
-        """Return the bytes that arrived, and those that the peer acknowledged, since the last call.
+        """Return the bytes received and the bytes acknowledged by the peer since the last call.
 
-        Return None if the system does not tell, or there is no connection. This may block, so call it in a thread.
+        Return None if the system doesn't provide these counters or there is no connection. This may block, so call it
+        in a thread.
         """
         if sys.platform != "linux":
             return None
 
-        # Searching all open files is costly. It is needed only if the known connections have moved nothing.
+        # Scanning all open file descriptors is expensive, so only do it if the known connections were idle.
         descriptors = [descriptor for descriptor, _ in self._counts]
         if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
             descriptors = self._search()
@@ -63,7 +64,7 @@ class TcpCounters:
         readings = [self._read(descriptor, peers) for descriptor in descriptors]
         self._counts = dict(reading for reading in readings if reading)
 
-        # A connection that is seen for the first time only begins to count.
+        # The first reading of a connection only sets its baseline.
         received = 0
         acknowledged = 0
         for connection, (total_received, total_acknowledged) in self._counts.items():
@@ -75,15 +76,15 @@ class TcpCounters:
         return (received, acknowledged) if self._counts else None
 
     def restart(self) -> None:
-        """Let the next call of `moved` only begin to count."""
+        """Reset the counters, so that the next call to `moved` only sets a baseline."""
         self._counts = {}
         self._was_still = True
         self._searched_at = -RESOLVE_S
 
     def _search(self) -> list[int]:
-        """Return all open file descriptors of this process, among which the caller looks for its connections.
+        """Return all of this process's open file descriptors, for the caller to search for its connections.
 
-        This also resolves the host's name again, at most every RESOLVE_S. Earlier addresses are kept, because
+        Also resolve the hostname again, at most once every `RESOLVE_S` seconds. Previous addresses are kept, because
         connections to them may still be open.
         """
         self._searched_at = time.monotonic()
@@ -97,12 +98,13 @@ class TcpCounters:
             return []
 
     def _read(self, descriptor: int, peers: Collection[Place]) -> tuple[tuple[int, int], tuple[int, int]] | None:
-        """Return a connection's key and its totals of received and acknowledged bytes, from the kernel's TCP_INFO.
+        """Return a connection's key and its total bytes received and acknowledged, read from TCP_INFO.
 
-        Return None unless the descriptor is a TCP connection to one of `peers`. The key has both ports besides the
-        descriptor, because a later connection may reuse that number.
+        Return None unless the descriptor is a TCP connection to one of `peers`. The key includes both ports, because a
+        later connection may reuse the descriptor.
         """
-        # The descriptor is only borrowed. Closing a duplicate of the wrong one would release SQLite's locks.
+        # Borrow the descriptor instead of duplicating it. If it belonged to SQLite, closing the duplicate would release
+        # SQLite's locks.
         try:
             borrowed = socket.socket(fileno=descriptor)
         except OSError:

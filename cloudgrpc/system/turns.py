@@ -1,7 +1,8 @@
-"""Share something scarce, such as memory or threads, among accounts, so that a busy account delays only itself.
+"""Share a scarce resource, such as memory or threads, between accounts so that a busy account only delays itself.
 
-`Turns` is a fair, weighted semaphore. A task acquires any amount of its capacity, and holds it as a `Share`. Each
-account has its own queue of waiting tasks, and the account that holds the least is served next (max-min fairness).
+`Turns` is a fair, weighted semaphore. A task acquires any amount of its capacity and holds it as a `Share`. Each
+account has its own queue of waiting tasks, and the account currently holding the least is served next (max-min
+fairness).
 """
 
 from __future__ import annotations
@@ -12,14 +13,15 @@ from contextvars import ContextVar
 from enum import IntEnum
 from typing import NamedTuple, Self
 
-# This is the account for which the current task works. "" stands for upkeep, nodes and callers who are not known yet.
+# The account that the current task is working for. "" means maintenance, a node or a caller that hasn't been identified
+# yet.
 ACCOUNT: ContextVar[str] = ContextVar("account", default="")
 
 
 class Patience(IntEnum):
-    """For how many seconds a task's calls to the database let later calls with less patience go first."""
+    """How many seconds a task's database calls can be overtaken by later, more urgent calls."""
 
-    # Sign-in, payments, nodes and upkeep let nobody go first.
+    # Sign-in, payment, node and maintenance calls are never overtaken.
     NONE = 0
     FILES = 2
     LARGE_UPLOAD = 4
@@ -29,12 +31,12 @@ PATIENCE: ContextVar[Patience] = ContextVar("patience", default=Patience.NONE)
 
 
 def guests_of(account_id: str) -> str:
-    """Return the name under which the visitors of an account's links queue, so that they do not delay the account."""
+    """Return the queue name for visitors to an account's links, so that they don't delay the account itself."""
     return f"guests of {account_id}"
 
 
 class Share:
-    """The amount of a semaphore that one piece of work holds, until `release` or the end of its `with` block."""
+    """The amount of a semaphore held by one operation, until `release` is called or its `with` block ends."""
 
     def __init__(self, turns: Turns, account: str) -> None:
         self.amount = 0
@@ -42,26 +44,26 @@ class Share:
         self._account = account
 
     def try_grow(self, amount: int) -> bool:
-        """Acquire a further amount if that is possible without waiting, and return whether it was."""
+        """Acquire an additional amount if it's available without waiting, and return whether it was acquired."""
         if not self.turns.is_free(amount, self._account):
             return False
         self.add(amount)
         return True
 
     def add(self, amount: int) -> None:
-        """Change the held amount, without a check of the semaphore's limits."""
+        """Change the amount held without checking the semaphore's limits."""
         self.amount += amount
         self.turns.count(amount, self._account)
 
     async def move_to(self, turns: Turns) -> None:
-        """Acquire the same amount from another semaphore, and then release it in the present one."""
+        """Acquire the same amount from another semaphore, then release it from the current one."""
         acquired = await turns.take(self.amount, self._account)
         self.release()
         self.turns = turns
         self.amount = acquired.amount
 
     def release(self, *_: object) -> None:
-        """Release the whole amount. A repeated call does no harm, and the method can be a task's done-callback."""
+        """Release the whole amount. This is idempotent and can be used as a task's done callback."""
         self.add(-self.amount)
         self.turns.serve()
 
@@ -72,7 +74,7 @@ class Share:
 
 
 class _Waiter(NamedTuple):
-    """A task that waits for `amount`. The semaphore adds the amount to `share`, and then resolves `granted`."""
+    """A task waiting for `amount`. The semaphore adds the amount to `share`, then resolves `granted`."""
 
     amount: int
     share: Share
@@ -80,33 +82,36 @@ class _Waiter(NamedTuple):
 
 
 class Turns:
-    """A fair semaphore of size `capacity`, for the tasks of one event loop.
+    """A fair semaphore of size `capacity`, for tasks on a single event loop.
 
-    One account may hold at most `of_one`. That limit does not apply to the account "", which stands for many parties.
-    An amount above a limit would wait forever, so it is granted when nothing else counts against that limit.
+    Each account may hold at most `of_one`, except for the account "", which represents many different callers. A
+    request larger than a limit would otherwise wait forever, so it is granted once nothing else counts towards that
+    limit.
     """
 
     def __init__(self, capacity: int, of_one: int) -> None:
-        """Create a semaphore of size `capacity`, of which one account may hold at most `of_one`."""
+        """Create a semaphore of size `capacity`, with a per-account limit of `of_one`."""
         self.capacity = capacity
         self.of_one = of_one
         self.taken = 0
-        # The metrics report how many tasks have had to wait since the start, and for how long in all.
+        # Metrics: how many tasks have had to wait since startup, and their total waiting time.
         self.waits = 0
         self.waited_s = 0.0
         # An account that holds nothing has no entry here.
         self._held = Counter[str]()
-        # An account without waiters has no queue. The account that was served last stands at the end (round robin).
+        # Only accounts with waiters have a queue. The most recently served account comes last (round robin).
         self._queues: dict[str, deque[_Waiter]] = {}
 
     @property
     def waiting(self) -> int:
-        """The number of tasks that wait."""
+        """The number of waiting tasks."""
         return sum(len(queue) for queue in self._queues.values())
 
     @property
     def waiting_parties(self) -> int:
-        """The number of accounts that wait. Each task without an account counts, because it may be another person's."""
+        """The number of waiting accounts. Tasks with no account count separately, as each may be a different
+        person's.
+        """
         without_account = len(self._queues.get("", ()))
         if not without_account:
             return len(self._queues)
@@ -114,10 +119,11 @@ class Turns:
         return accounts + without_account
 
     async def take(self, amount: int = 1, account: str | None = None) -> Share:
-        """Wait for an amount, and acquire it for an account, by default for the one in ACCOUNT.
+        """Wait until `amount` is available, and acquire it for `account`.
 
-        The returned share holds the amount until it is released, usually by a `with` block. ACCOUNT is a context
-        variable with the account for which the present task works. A cancelled task holds nothing afterwards.
+        The account defaults to the `ACCOUNT` context variable, which identifies who the current task is working for.
+        The returned share holds the amount until it is released, usually by a `with` block. A cancelled task is left
+        holding nothing.
         """
         account = ACCOUNT.get() if account is None else account
         share = Share(self, account)
@@ -132,7 +138,8 @@ class Turns:
             self.serve()
             await granted
         except BaseException:
-            # The task was cancelled. `serve` drops a cancelled waiter, but it may have granted the amount just before.
+            # The task was cancelled. `serve` drops cancelled waiters, but it may have granted the amount just before
+            # the cancellation.
             granted.cancel()
             share.release()
             raise
@@ -142,12 +149,12 @@ class Turns:
         return share
 
     def try_take(self, amount: int = 1, account: str | None = None) -> Share | None:
-        """Acquire an amount as `take` does, but return None instead of waiting."""
+        """Acquire an amount like `take`, but return None instead of waiting."""
         share = Share(self, ACCOUNT.get() if account is None else account)
         return share if share.try_grow(amount) else None
 
     def is_free(self, amount: int, account: str) -> bool:
-        """Return whether the account can acquire the amount now, within both limits and without overtaking a waiter."""
+        """Return whether the account can acquire the amount now, within both limits and without queue-jumping."""
         if account in self._queues or self._next_account() is not None:
             return False
         return self._fits_capacity(amount) and self._fits_account_limit(amount, account)
@@ -160,26 +167,27 @@ class Turns:
             del self._held[account]
 
     def serve(self) -> None:
-        """Grant waiters their amounts in a fair order, until the next one does not fit."""
+        """Grant waiting requests in fair order, until the next one doesn't fit."""
         while (account := self._next_account()) is not None:
             queue = self._queues[account]
             waiter = queue[0]
             if not waiter.granted.cancelled():
-                # Smaller amounts must not overtake this one, or it could starve.
+                # Don't let smaller requests overtake this waiter, or it could starve.
                 if not self._fits_capacity(waiter.amount):
                     return
                 waiter.share.add(waiter.amount)
                 waiter.granted.set_result(None)
             queue.popleft()
 
-            # Inserting the queue again moves the account behind all others.
+            # Reinserting the queue moves the account to the back.
             del self._queues[account]
             if queue:
                 self._queues[account] = queue
 
     def _next_account(self) -> str | None:
-        """Return the waiting account that holds the least. Skip accounts that wait only because of their own limit."""
-        # No account holds less than nothing. This shortcut avoids comparing all accounts when a crowd waits.
+        """Return the waiting account that holds the least, skipping accounts blocked by their own limit."""
+        # An account that holds nothing always comes first. This shortcut avoids comparing every account when many are
+        # waiting.
         for account in self._queues:
             if account not in self._held:
                 return account

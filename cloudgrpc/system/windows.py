@@ -1,4 +1,4 @@
-"""Make the calls of Windows that Python lacks. Only the modules beside this one use it. Functions raise OSError."""
+"""Wrappers for Windows API calls that Python lacks, for use within this package only. These functions raise OSError."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-# The numbers of winnt.h, winbase.h and winerror.h.
+# Constants from winnt.h, winbase.h and winerror.h.
 READ = 0x8000_0000
 WRITE = 0x4000_0000
 DELETE = 0x1_0000
@@ -39,15 +39,15 @@ SHARING_VIOLATION = 32
 LOCK_VIOLATION = 33
 END_OF_FILE = 38
 
-# This is ENABLE_VIRTUAL_TERMINAL_PROCESSING.
+# ENABLE_VIRTUAL_TERMINAL_PROCESSING in the Windows API.
 ESCAPE_SEQUENCES = 4
 
 TICK_NS = 100
 
-# Windows counts this many ticks from 1601 to 1970.
+# The number of ticks between the Windows epoch (1601) and the Unix epoch (1970).
 EPOCH_TICKS = 116_444_736_000_000_000
 
-# A rename is retried after these pauses, because virus scanners and the search index open a new file for a moment.
+# Delays between rename attempts. Virus scanners and the search indexer briefly open new files.
 RENAME_PAUSES_S = (0.01, 0.03, 0.1, 0.3)
 
 _kernel = ctypes.WinDLL("kernel32", use_last_error=True)
@@ -63,7 +63,7 @@ class _BasicInfo(ctypes.Structure):
 
 
 def open_file(path: str | Path, access: int, share: int, creation: int = OPEN_EXISTING, flags: int = 0) -> int:
-    """Return a binary descriptor. Unlike with `os.open`, others may be allowed to rename or delete the file."""
+    """Return a binary-mode descriptor. Unlike `os.open`, this can let others rename or delete the file."""
     if "\0" in (name := os.fspath(path)):
         raise ValueError("embedded null character")
     handle = _kernel.CreateFileW(name, wintypes.DWORD(access), share, None, creation, flags, None)
@@ -99,13 +99,13 @@ def changed_ns(path: Path) -> int:
 
 
 def replace(source: str | Path, target: Path) -> None:
-    """Rename a file onto another one, and retry for a moment while a virus scanner or the search index has it open."""
+    """Rename a file over another, retrying briefly while a virus scanner or the search indexer has it open."""
     for pause_s in (*RENAME_PAUSES_S, 0):
         try:
             os.replace(source, target)  # noqa: PTH105 - may be text
         except PermissionError:
             if not pause_s:
-                # Windows reports an open target as "access is denied". Opening it gives the true reason.
+                # Windows reports "access is denied" if the target is open. Opening it ourselves raises the real error.
                 with suppress(FileNotFoundError), _opened(target, DELETE, share=0):
                     pass
                 raise
@@ -115,7 +115,7 @@ def replace(source: str | Path, target: Path) -> None:
 
 
 def is_short_name(path: Path) -> bool:
-    """Return whether a name such as PROGRA~1 stands for a file or folder that has another name."""
+    """Return whether the name is a short name, such as PROGRA~1, for a file or folder with a different name."""
     if "~" not in path.name:
         return False
     whole = ctypes.create_unicode_buffer(1 << 15)
@@ -125,7 +125,7 @@ def is_short_name(path: Path) -> bool:
 
 @functools.cache
 def has_long_paths() -> bool:
-    # This function exists since version 1607 of Windows 10.
+    # This function was added in Windows 10 version 1607.
     ask = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)
     return ask is not None and bool(ask() & 0xFF)
 
@@ -156,5 +156,5 @@ def _handle(descriptor: int) -> wintypes.HANDLE:
 
 def _last_error(name: str | None = None) -> OSError:
     code = ctypes.get_last_error()
-    # Python replaces the errno by the one that fits the code of Windows.
+    # Python replaces the errno with the one that corresponds to the Windows error code.
     return OSError(errno.EIO, ctypes.FormatError(code).rstrip("."), name, code)

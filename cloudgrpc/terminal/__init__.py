@@ -1,1 +1,1 @@
-"""Terminal input and output for all interactive commands: parsers, questions, tables and progress bars."""
+"""Terminal input and output for all interactive commands: parsers, prompts, tables and progress bars."""

@@ -1,10 +1,10 @@
-"""Name the programs that opened a session, from what they report about themselves."""
+"""Derive a display name for a session's client from its user agent."""
 
 from __future__ import annotations
 
 from cloudgrpc.terminal.render import printable
 
-# Most browsers also name the ones that they are compatible with, so the first that is found counts.
+# Most browsers also list the browsers they're compatible with, so the first match wins.
 BROWSERS = {
     "SamsungBrowser": "Samsung Internet",
     "OPR/": "Opera",
@@ -27,7 +27,7 @@ SYSTEMS = {
 
 
 def client_name(client: str) -> str:
-    """Return a name such as "Chrome, Android" for a browser, and what other programs report as it is."""
+    """Return a name such as "Chrome, Android" for a browser, or the user agent itself for other clients."""
     if not client.startswith("Mozilla/"):
         return printable(client)
     parts = [next((name for mark, name in names.items() if mark in client), "") for names in (BROWSERS, SYSTEMS)]

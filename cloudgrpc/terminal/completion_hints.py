@@ -1,4 +1,4 @@
-"""Mark the arguments of commands with the values that Tab offers for them. Only the shell's prompt reads the marks."""
+"""Attach tab completion hints to command arguments. Only the shell's prompt uses these hints."""
 
 from __future__ import annotations
 
@@ -11,33 +11,33 @@ if TYPE_CHECKING:
 
 
 class Completes(Enum):
-    """The kinds of values that Tab can offer for an argument.
+    """The kinds of value that tab completion can offer for an argument.
 
-    They are stored in the argument's attribute `completes`.
+    The kind is stored in the argument's `completes` attribute.
     """
 
-    # Tab offers paths in the drive, including what other users share.
+    # Paths in the drive, including items shared by other users.
     REMOTE = auto()
     REMOTE_FOLDER = auto()
-    # Tab offers paths on this computer.
+    # Paths on this computer.
     LOCAL = auto()
     LOCAL_FOLDER = auto()
-    # The first word is a local path. Further words are local paths, or paths in the drive.
+    # A local path first, followed by local paths or paths in the drive.
     LOCAL_TO_REMOTE = auto()
     REMOTE_TO_LOCAL = auto()
-    # For `sync`, Tab offers a folder in the drive after "drive:" or "shared:", and otherwise a local folder.
+    # For `sync`: a folder in the drive after "drive:" or "shared:", otherwise a local folder.
     SIDE = auto()
-    # Tab offers the names of the shell's commands.
+    # Shell command names.
     COMMAND = auto()
-    # Tab offers the names of items in the trash.
+    # Names of items in the trash.
     TRASH = auto()
-    # Tab offers the IDs of storage tiers.
+    # Storage tier IDs.
     TIER = auto()
-    # Tab offers the IDs of the user's payments.
+    # The user's payment IDs.
     PAYMENT = auto()
 
     def on(self, action: argparse.Action) -> None:
-        """Make Tab offer values of this kind for an argument."""
+        """Use this kind of tab completion for an argument."""
         _mark(action, self)
 
 
@@ -55,7 +55,7 @@ PAYMENT = Completes.PAYMENT
 
 
 def suggest(action: argparse.Action, words: Sequence[str]) -> None:
-    """Make Tab offer these words for an argument. The user may still type any other word."""
+    """Offer these values as tab completions for an argument. The user can still type any other value."""
     _mark(action, tuple(words))
 
 

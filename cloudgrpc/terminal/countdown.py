@@ -22,7 +22,7 @@ CLEAR = "\x1b[K"
 def counting_down(title: str, seconds: float) -> Iterator[None]:
     """Show `title` and the remaining time while the block runs, if stderr is a terminal.
 
-    A separate thread draws them, so that the countdown continues while the block waits for an answer.
+    A separate thread draws the countdown, so that it keeps running while the block waits for a response.
     """
     if not sys.stderr.isatty():
         yield
@@ -39,13 +39,13 @@ def counting_down(title: str, seconds: float) -> Iterator[None]:
 
 
 def line(title: str, left_s: float, width: int) -> str:
-    """Return the title and the remaining time as one line.
+    """Return the title and the remaining time as a single line.
 
-    Cut the title to fit the terminal's width, because a line that wraps could not be overwritten.
+    The title is truncated to fit the terminal, because a wrapped line can't be overwritten.
     """
     seconds = max(0, round(left_s))
     clock = f"{seconds // 60}:{seconds % 60:02}"
-    # One cell is for the space, and one stays free, because terminals wrap after the last cell.
+    # Reserve one column for the space, and leave the last column empty so that the terminal doesn't wrap.
     title_width = width - len(clock) - 2
     return f"{title[: max(0, title_width)]} {clock}"
 

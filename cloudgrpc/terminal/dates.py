@@ -1,6 +1,7 @@
-"""Convert dates and times that users type.
+"""Parse dates and times entered by users.
 
-A user can type a day, a day with a time, or a span from now such as 7d. Times are in this computer's time zone.
+The input can be a date, a date and time, or a duration relative to now, such as 7d. Times are in this computer's time
+zone.
 """
 
 from __future__ import annotations
@@ -35,9 +36,9 @@ WITH_TIME = re.compile(r"(.+?),? ([0-9]{1,2})(?:h|[:h]([0-9]{2})(?::([0-9]{2}))?
 
 
 def end(word: str, now: datetime) -> str:
-    """Convert a word to the time at which something ends, as RFC 3339 text in UTC. A day ends with its last second.
+    """Parse an expiry time and return it in RFC 3339 format, in UTC. A date means the day's last second.
 
-    Raises: UsageWrong, also for a time in the past.
+    Raises: UsageWrong if the time is invalid or in the past.
     """
     moment, timestamp = _parse(word, now, 1, timedelta(days=1, seconds=-1))
     if moment <= now:
@@ -46,15 +47,19 @@ def end(word: str, now: datetime) -> str:
 
 
 def start(word: str, now: datetime) -> str:
-    """Convert a word to the time at which something began, as RFC 3339 text in UTC.
+    """Parse a start time and return it in RFC 3339 format, in UTC.
 
-    A day begins with its first second, and 7d means seven days ago. Raises: UsageWrong.
+    A date means the day's first second, and 7d means seven days ago.
+
+    Raises: UsageWrong.
     """
     return _parse(word, now, -1, timedelta())[1]
 
 
 def period_end(word: str, now: datetime) -> str:
-    """Convert a word to the first moment after a period, which includes its last day. 7d means seven days ago.
+    """Parse the end of a period and return the first instant after it.
+
+    The period includes the whole of its last day, and 7d means seven days ago.
 
     Raises: UsageWrong.
     """
@@ -72,10 +77,10 @@ def _parse(word: str, now: datetime, direction: int, into_day: timedelta) -> tup
 
 
 def _moment(word: str, now: datetime, direction: int, into_day: timedelta) -> datetime:
-    """Return the moment that a span, a day, or a day with a time names. Raises: ValueError.
+    """Parse a duration, a date, or a date and time into a datetime. Raises: ValueError.
 
-    `direction`: 1 counts a span such as 7d forwards from `now`, and -1 backwards. `into_day` is added to the midnight
-    of a day without a time, so that the day can mean its start or its end.
+    `direction` is 1 to count a duration such as 7d forwards from `now`, or -1 to count backwards. For a date without a
+    time, `into_day` is added to midnight, so that the date can mean the start or the end of that day.
     """
     if span := SPAN.fullmatch(word):
         return now + direction * int(span[1]) * UNITS[span[2][0]]
@@ -90,7 +95,7 @@ def _moment(word: str, now: datetime, direction: int, into_day: timedelta) -> da
 
 
 def _day(word: str, now: datetime) -> date | None:
-    """Return the day that a word without a time names, or None. Raises: UsageWrong if it stays ambiguous."""
+    """Parse a date without a time, or return None. Raises: UsageWrong if an ambiguity isn't resolved."""
     text = word.lower()
     days_ahead = _days_ahead(text)
     if days_ahead is not None:
@@ -106,8 +111,8 @@ def _day(word: str, now: datetime) -> date | None:
 
 
 def _days_ahead(text: str) -> int | None:
-    """Return how far ahead a word such as "tomorrow" is, in any language, or None if it is no such word."""
-    # A date with digits is not worth reading the catalogues.
+    """Return the day offset for a word such as "tomorrow" in any language, or None for other text."""
+    # Don't bother loading the catalogues for a date that contains digits.
     if re.search("[0-9]", text):
         return None
     for locale in map(Locale, languages.available()):
@@ -118,7 +123,7 @@ def _days_ahead(text: str) -> int | None:
 
 
 def _months(beginning: str) -> list[int]:
-    """Return the numbers of the months whose name begins so, in any language."""
+    """Return the numbers of the months whose names start with `beginning`, in any language."""
     return [
         number
         for code in languages.available()
@@ -128,19 +133,19 @@ def _months(beginning: str) -> list[int]:
 
 
 def _without_accents(word: str) -> str:
-    """Return a word in small letters, without accents and apostrophes."""
+    """Lowercase a word and strip its accents and apostrophes."""
     return re.sub(r"\W", "", unicodedata.normalize("NFD", word.lower()))
 
 
 def _readings(text: str) -> list[tuple[int, int, int]]:
-    """Return each year, month and day that the text can mean, whether that day exists or not."""
+    """Return every (year, month, day) that the text could mean, including invalid dates."""
     if found := YEAR_FIRST.fullmatch(text):
         return [(int(found[1]), int(found[2]), int(found[3]))]
     if found := YEAR_LAST.fullmatch(text):
         first = int(found[1])
         second = int(found[3])
         year = int(found[4])
-        # Countries that write points put the day first.
+        # Countries that use dots as separators put the day first.
         return [(year, second, first)] if found[2] == "." else [(year, second, first), (year, first, second)]
     if named := NAMED[0].fullmatch(text) or NAMED[1].fullmatch(text):
         return [(int(named["year"]), month, int(named["day"])) for month in _months(named["month"])]

@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-# The flags that users may also type after a nested subcommand, as in `cloudgrpc shell ls --tls`. `VALUED` take a value,
-# `ALONE` do not. No nested subcommand may have an option with one of these names.
+# Flags that are also accepted after a nested subcommand, as in `cloudgrpc shell ls --tls`. Those in `VALUED` take a
+# value, and those in `ALONE` don't. Nested subcommands must not define options with these names.
 VALUED = {"--config", "--data-dir", "--log-level", "--gateway", "--ca", "--key-file"}
 ALONE = {"--tls"}
 
@@ -32,19 +32,19 @@ def add_trust_flags(role: argparse.ArgumentParser) -> None:
 
 
 def add_yes(parser: argparse.ArgumentParser) -> None:
-    """Add --yes to a command that asks for one confirmation."""
+    """Add --yes to a command that has a single confirmation prompt."""
     parser.add_argument(
         "--yes", action="store_true", help="skip the confirmation prompt; required when not running in a terminal"
     )
 
 
 def add_ask_nothing(parser: argparse.ArgumentParser) -> None:
-    """Add --yes to a command that changes this machine, and may ask several questions."""
+    """Add --yes to a command that modifies this machine and may show several prompts."""
     parser.add_argument("--yes", action="store_true", help=tr("skip all prompts"))
 
 
 def flags_among(words: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Split the words after a subcommand into its own flags and all other words."""
+    """Split the arguments after a subcommand into its own flags and everything else."""
     flags: list[str] = []
     others: list[str] = []
     left = list(words)

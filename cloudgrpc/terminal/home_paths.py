@@ -1,4 +1,4 @@
-"""Expand `~` in the few arguments where the system's shell has not had its turn."""
+"""Expand `~` in the few arguments that the system shell hasn't already expanded."""
 
 from __future__ import annotations
 
@@ -6,30 +6,33 @@ import os
 import re
 from pathlib import Path
 
-# Shells leave the ~ of --flag=~/x alone.
+# Shells don't expand the ~ in --flag=~/x.
 JOINED = re.compile(r"(--(?:config|ca|data-dir|join|to|from|backup|output)=)(~(?:/.*)?)", re.DOTALL)
 
 
 def expand_home(word: str) -> str:
-    """Replace a leading `~` or `~user`. Unlike `Path.expanduser`, keep `./~user` and the names of unknown users."""
+    """Expand a leading `~` or `~user`.
+
+    Unlike `Path.expanduser`, this leaves `./~user` and unknown usernames unchanged.
+    """
     try:
         return os.path.expanduser(word)  # noqa: PTH111 - see above
     except ValueError:
-        # No user can have this name.
+        # This isn't a valid username.
         return word
 
 
 def expand_joined(word: str) -> str:
-    """Expand the home folder in `--flag=~/path`, and return any other word as it is."""
+    """Expand the home folder in `--flag=~/path`, and return any other argument unchanged."""
     found = JOINED.fullmatch(word)
     return found[1] + expand_home(found[2]) if found else word
 
 
 def setting_path(word: str) -> str:
-    """Return the path of a flag that overrides a setting, in a form that is not expanded later.
+    """Return the path given in a flag that overrides a setting, in a form that won't be expanded later.
 
-    `~/data` means the same as in the settings file. Service managers pass it on without a shell, and a server must not
-    start with an empty data folder.
+    `~/data` means the same as it does in the settings file. Service managers pass it on without shell expansion, and a
+    server must not start with an empty data folder.
     """
     if not str(Path(word)).startswith("~"):
         return word

@@ -1,4 +1,4 @@
-"""The options and descriptions of access keys, for their owners and for operators."""
+"""Command-line options and descriptions for access keys, shared by user and admin commands."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
-    """Return what `add_options` has parsed. Raises: UsageWrong."""
-    # An empty variable in a script must not open the whole drive.
+    """Build the key options from the arguments defined by `add_options`. Raises: UsageWrong."""
+    # An empty variable in a script must not grant access to the whole drive.
     if not args.folder.startswith("/"):
         raise UsageWrong(reason="--folder requires a path that starts with /, such as /backup")
     until = "" if args.until == "never" else dates.end(args.until, now())
@@ -83,8 +83,8 @@ def _terms(key: pb.AccessKeyInfo) -> str:
 def _block(key: pb.AccessKeyInfo) -> str:
     """Describe an access key in a few lines.
 
-    `key.backup` reports on a device that backs up photos with this key: its last photo, and the files that the drive
-    has refused and still lacks.
+    If a device uses this key to back up photos, `key.backup` gives its last photo and the files that were rejected and
+    are still missing from the drive.
     """
     state = f" ({STATES[key.state]})" if key.state in STATES else ""
     made = f"created {render.local_time(key.created_at)}{' by an admin' if key.by_operator else ''}"

@@ -1,7 +1,7 @@
-"""Let the commands that set a machine up and check it speak the operator's language.
+"""Show the setup and diagnostic commands in the admin's language.
 
-A process has one reader, so it has one language, which the command line selects at its start. All other commands
-select English. The translations are in the catalogues of `cloudgrpc.languages`.
+A process has a single user, so it has a single language, which the command-line program selects at startup. All other
+commands use English. The translations are in the catalogues in `cloudgrpc.languages`.
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ if TYPE_CHECKING:
 TRANSLATED_SUBCOMMANDS = frozenset({("secrets", "code"), ("secrets", "confirm"), ("admin", "import")})
 TRANSLATED_ROLES = frozenset({"setup", "upgrade", "uninstall", "move", "export", "doctor"})
 
-# The first of these variables that is set decides, as in GNU gettext.
+# As in GNU gettext, the first of these variables that is set wins.
 VARIABLES = ("LANGUAGE", "LC_ALL", "LC_MESSAGES", "LANG")
 
-# Debian and Ubuntu keep the machine's language here. It counts if sudo, cron or systemd has passed no variable on.
+# Where Debian and Ubuntu store the system language. It's used if sudo, cron or systemd didn't pass on any of the
+# variables.
 SYSTEM_DEFAULT = Path("/etc/default/locale")
 ASSIGNMENT = re.compile(r"""^\s*(?:export\s+)?(\w+)=["']?([^"'\s]*)""", re.MULTILINE)
 
@@ -39,17 +40,17 @@ _reader = Locale(ENGLISH)
 
 
 def tr(english: str, /, *, context: str = "", **facts: object) -> str:
-    """Return a message in the selected language. Call it when the text is needed, and never during an import."""
+    """Translate a message into the selected language. Call this at the point of use, never at import time."""
     return _reader.tr(english, context=context, **facts)
 
 
 def trn(singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:
-    """Do as `tr`, for a message whose wording depends on the number that fills {n}."""
+    """Translate a message like `tr`, choosing the plural form for the number in {n}."""
     return _reader.trn(singular, plural, n, context=context, **facts)
 
 
 def say(what: object) -> str:
-    """Return an error, a warning, or a reason that a lower layer has marked, in the selected language."""
+    """Translate an error, a warning, or a reason that a lower layer has marked for translation."""
     return _reader.say(what)
 
 
@@ -58,28 +59,28 @@ def advice_of(entry: Entry) -> str:
 
 
 def listed(names: Sequence[str]) -> str:
-    """Return a list such as "a and b"."""
+    """Format names as a list, such as "a and b"."""
     from babel.lists import format_list
 
     return format_list(names, locale=conventions(_reader.language))
 
 
 def reader() -> Locale:
-    """Return the selected locale, which writes sizes and numbers."""
+    """Return the selected locale, for formatting sizes and numbers."""
     return _reader
 
 
 def size_words(size_bytes: int) -> str:
-    """Return a size such as "1.5 GB" or "1,5 Go"."""
+    """Format a size, such as "1.5 GB" or "1,5 Go"."""
     return format_size(size_bytes) if _reader.language == ENGLISH else _reader.size(size_bytes)
 
 
 @functools.cache
 def preload() -> None:
-    """Read all languages now, before the program's files are deleted or the process loses its right to read them."""
+    """Load all languages now, before the program's files are deleted or become unreadable to this process."""
     for code in languages.available():
         languages.load(code)
-        # Babel reads its modules and a language's conventions on their first use.
+        # Babel loads its modules and locale data on first use.
         Locale(code).number(0)
         Locale(code).day(0)
 
@@ -90,20 +91,23 @@ def select(language: str) -> None:
 
 
 def for_child() -> dict[str, str]:
-    """Return the variable that passes the language on. Unlike --language, it does not disturb an earlier release."""
+    """Return the environment variable that passes the language to a child process.
+
+    Unlike --language, it doesn't break older releases.
+    """
     return {"LANGUAGE": _reader.language}
 
 
 def of_command(argv: Sequence[str]) -> str:
-    """Return the language for a command line. It is needed before the line is parsed, because --help has it too."""
+    """Return the language for a command line. This runs before parsing, because --help is translated too."""
     words = argv[1:] if argv and argv[0] == "help" else argv
-    # Flags may stand between a role and its subcommand.
+    # Flags may appear between a role and its subcommand.
     has_subcommand = any((words[0], word) in TRANSLATED_SUBCOMMANDS for word in words[1:])
     if not words or not (words[0] in TRANSLATED_ROLES or has_subcommand):
         return ENGLISH
     parser = argparse.ArgumentParser(add_help=False, exit_on_error=False)
     add_flag(parser)
-    # The role's own parser reports a wrong value.
+    # The role's own parser reports invalid values.
     with suppress(argparse.ArgumentError):
         if requested := parser.parse_known_args(words)[0].language:
             return str(requested)
@@ -111,13 +115,13 @@ def of_command(argv: Sequence[str]) -> str:
 
 
 def of_system(environment: Mapping[str, str], default_file: Path = SYSTEM_DEFAULT) -> str:
-    """Return the language that the environment names, or else the machine's. One without a catalogue gives English."""
+    """Return the language from the environment or the system default, or English if it has no catalogue."""
     locales = _locales_in(environment)
     if not locales:
         with suppress(OSError):
             assignments = ASSIGNMENT.findall(default_file.read_text(encoding="utf-8", errors="replace"))
             locales = _locales_in(dict(assignments))
-    # LANGUAGE may list several locales by preference, as in "wo_SN:fr_FR:en".
+    # LANGUAGE may list several locales in order of preference, as in "wo_SN:fr_FR:en".
     return languages.best(locales.split(":")) or ENGLISH
 
 

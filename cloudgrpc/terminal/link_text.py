@@ -1,4 +1,4 @@
-"""Describe public links, for their owners and for operators."""
+"""Describe public links for their owners and for admins."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ OPTIONAL = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
 
 
 def facts(link: pb.LinkInfo) -> dict[str, object]:
-    """Return a link as JSON data. What it does not have is null."""
+    """Return a link as JSON data, with null for unset fields."""
     found = {name: getattr(link, name) for name in link.DESCRIPTOR.fields_by_name}
     return found | {name: None for name in OPTIONAL if not found[name]}
 
@@ -42,9 +42,10 @@ def terms(link: pb.LinkInfo) -> str:
 
 
 def use(link: pb.LinkInfo) -> str:
-    """Describe how much a link was used, with only the counters that fit its kind of access.
+    """Describe a link's usage, showing only the counters that apply to its access type.
 
-    JOINS are invitations to a shared folder. "drop" only receives files, and "read" only serves them.
+    The types in `JOINS` are invitations to a shared folder. "drop" links are upload-only, and "read" links are
+    download-only.
     """
     if link.access in JOINS:
         return f"{link.visits:,} joined"

@@ -1,4 +1,4 @@
-"""Describe durations, mobile operators and payment modes in words."""
+"""Format durations, mobile networks and payment modes for display."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from cloudgrpc.terminal import render
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# This maps each value of --provider to its name in the gRPC request.
+# The name used in gRPC requests for each --provider value.
 PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}
 
-# Descriptions of the modes (`PaymentRecord.mode`) in which no storage is really sold.
+# Descriptions of the modes (`PaymentRecord.mode`) in which no real sale takes place.
 NO_SALE = {
     "demo": "Demo mode: purchases aren't real",
     "sandbox": "Sandbox: Campay is simulated and no money is charged",
@@ -30,9 +30,9 @@ def operator(provider: str) -> str:
 
 
 def mode_words(mode: str, max_xaf: int) -> str:
-    """Describe what is really charged in this mode, or return "" for real sales.
+    """Describe what is actually charged in this mode, or return "" for real sales.
 
-    `max_xaf`: the highest possible charge.
+    `max_xaf` is the maximum charge.
     """
     if mode == "demo":
         return (
@@ -43,7 +43,7 @@ def mode_words(mode: str, max_xaf: int) -> str:
 
 
 def tier_title(tier: pb.StorageTier) -> str:
-    """Return a tier's name for people. Older gateways send it as `name`."""
+    """Return a tier's display name. Older gateways send it as `name`."""
     return tier.title or tier.name
 
 
@@ -52,5 +52,5 @@ def place_words(place: pb.PaymentPlace) -> str:
 
 
 def place_facts(place: pb.PaymentPlace) -> dict[str, str]:
-    """Return a place to pay as JSON data."""
+    """Return a payment number as JSON data."""
     return {"name": place.name, "number": place.number, "holder": place.holder, "instruction": place.instruction}

@@ -1,6 +1,6 @@
-"""The argument parser of the shell's commands, and converters for common types of arguments.
+"""The argument parser for shell commands, and converters for common argument types.
 
-It uses plain argparse, because the library cmd2 takes longer to load than most commands take to run. Only the prompt
+This module uses plain argparse, because cmd2 takes longer to import than most commands take to run. Only the prompt
 needs cmd2.
 """
 
@@ -19,7 +19,7 @@ from cloudgrpc.terminal import sizes
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-# Help texts have this width.
+# The width of help text.
 COLUMNS = 79
 
 
@@ -27,7 +27,7 @@ class Parser(argparse.ArgumentParser):
     """An argument parser that raises UsageWrong where argparse would exit. The caller reports the error."""
 
     def __init__(self, name: str, description: str, examples: str) -> None:
-        """`examples`: one example per line, as the user types it at the shell's prompt."""
+        """Create a parser. `examples` has one example per line, as typed at the shell's prompt."""
         super().__init__(
             prog=name,
             description=_filled(description),
@@ -37,10 +37,10 @@ class Parser(argparse.ArgumentParser):
         )
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # argparse declares overloads
-        """Parse arguments. Options may stand between positional arguments, unless the command has subcommands."""
+        """Parse arguments, allowing options between positional arguments unless the command has subcommands."""
         sized = {option for action in self._actions if action.type is sizes.size for option in action.option_strings}
         args = args and sizes.with_units(args, sized)
-        # parse_intermixed_args of Python 3.11 loses a "--" between arguments, so do not use it then.
+        # In Python 3.11, `parse_intermixed_args` drops a "--" between arguments, so avoid it if there is one.
         if self._subparsers is not None or "--" in (args or ()):
             return super().parse_args(args, namespace)
         return self.parse_intermixed_args(args, namespace)
@@ -80,14 +80,14 @@ def whole_number(word: str) -> int:
 
 
 def small_number(word: str) -> int:
-    """Parse a count for a field of 32 bits. The gateway checks its real limit."""
+    """Parse a count that fits in a 32-bit field. The gateway enforces the actual limit."""
     if not 1 <= (number := whole_number(word)) < 1 << 31:
         raise argparse.ArgumentTypeError("must be at least 1" if number < 1 else "is too large")
     return number
 
 
 def _filled(text: str) -> str:
-    """Wrap paragraphs to the width of help texts. A paragraph with indented lines stays as it is."""
+    """Wrap paragraphs to the help text width, leaving those with indented lines unchanged."""
     paragraphs = inspect.cleandoc(text).split("\n\n")
     return "\n\n".join(each if "\n " in each else textwrap.fill(each, COLUMNS) for each in paragraphs)
 
@@ -97,5 +97,5 @@ def _indented(text: str) -> str:
 
 
 def add_if_version(parser: Parser, meaning: str, number: Callable[[str], int] = version_number) -> None:
-    """Add the option --if-version. `number` converts its value: `version_number` or `version_or_none`."""
+    """Add the --if-version option. `number` is its converter: `version_number` or `version_or_none`."""
     parser.add_argument("--if-version", metavar="N", type=number, help=meaning)

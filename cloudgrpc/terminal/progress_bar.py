@@ -1,6 +1,6 @@
-"""Show a progress bar with speed and remaining time on stderr during a transfer.
+"""Show a progress bar with the speed and remaining time on stderr during a transfer.
 
-The library rich is imported only when a bar is drawn, because it takes longer to load than most commands take to run.
+The rich library is only imported when a bar is drawn, because it takes longer to import than most commands take to run.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ MIN_WINDOW_S = 0.5
 
 @contextmanager
 def metered(title: str, size: int, files: int = 1) -> Iterator[Meter]:
-    """Show a progress bar while the block runs, if stderr is a terminal. `size`: the bytes of all files together."""
+    """Show a progress bar while the block runs, if stderr is a terminal. `size` is the total in bytes."""
     if not sys.stderr.isatty():
         yield Unwatched()
         return
@@ -39,10 +39,10 @@ def metered(title: str, size: int, files: int = 1) -> Iterator[Meter]:
 
 
 class SpeedMeter:
-    """Measures the speed of a transfer over the last few seconds.
+    """Measures transfer speed over the last few seconds.
 
-    It counts only transferred bytes. Bytes that an interrupted attempt had already transferred would make a resumed
-    transfer seem far too fast.
+    Only newly transferred bytes are counted. Including bytes from an interrupted attempt would make a resumed transfer
+    seem far too fast.
     """
 
     def __init__(self) -> None:
@@ -56,9 +56,9 @@ class SpeedMeter:
             self._moved += count
 
     def speed(self, now: float) -> float | None:
-        """Return the bytes per second over the last few seconds, or None if it is too early to tell.
+        """Return the speed in bytes per second over the last few seconds, or None if it's too early to tell.
 
-        `now`: seconds of a monotonic clock.
+        `now` is a monotonic time in seconds.
         """
         self._samples.append((now, self._moved))
         while now - self._samples[0][0] > WINDOW_S:

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 from itertools import zip_longest
 
-# A code of a higher version is wider than a terminal of 80 columns, and no phone reads wrapped lines.
+# Higher QR code versions don't fit in an 80-column terminal, and phones can't scan a code whose lines wrap.
 MAX_VERSION = 13
 
-# One character shows two modules, one above the other. The colours are set, because a dark theme would invert the code.
+# Each character shows two vertically stacked modules. The colours are set explicitly, because a dark theme would invert
+# the code.
 HALF_BLOCKS = {(0, 0): " ", (1, 0): "▀", (0, 1): "▄", (1, 1): "█"}
 BLACK_ON_WHITE = "\x1b[30;107m"
 RESET = "\x1b[0m"
 
 
 def for_terminal(text: str, *, has_colors: bool = True) -> str:
-    """Return the lines that show the code, or "" if the text is too long for one."""
+    """Render `text` as a QR code, or return "" if it is too long."""
     # The library is slow to import, and few commands draw a code.
     import segno
 

@@ -1,4 +1,4 @@
-"""Let the user choose where a typed value can mean two things."""
+"""Ask the user to choose when a value they entered is ambiguous."""
 
 from __future__ import annotations
 
@@ -14,9 +14,11 @@ T = TypeVar("T")
 
 
 def one_of(word: str, readings: Mapping[str, T]) -> T:
-    """Return what `word` means. `readings`: each possible value, by a spelling that has only this meaning.
+    """Return the intended value of `word`, asking the user if there is more than one possibility.
 
-    Raises: UsageWrong if there are several and nobody chooses.
+    `readings` maps an unambiguous spelling of each possible value to that value.
+
+    Raises: UsageWrong if there are several possibilities and none is chosen.
     """
     spellings = list(readings)
     if len(spellings) == 1:

@@ -1,4 +1,4 @@
-"""Show one payment: as a receipt, as one line, as a row of a table, or as JSON data."""
+"""Format a payment as a receipt, a single line, a table row or JSON data."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def status_words(payment: pb.PaymentRecord) -> str:
 
 
 def confirm_words(payment: pb.PaymentRecord) -> str:
-    """Return the sentence that tells the buyer how to confirm the payment."""
+    """Return the message that tells the customer how to confirm the payment."""
     code = payment.ussd_code or USSD.get(payment.provider, "")
     dial = f". If you don't get a prompt, dial {code}" if code else ""
     return (
@@ -71,10 +71,10 @@ def row(payment: pb.PaymentRecord) -> list[str]:
 def facts(payment: pb.PaymentRecord) -> dict[str, object]:
     """Return the payment as JSON data.
 
-    amount is what is charged, and price is the tier's price at the time of purchase, both in whole units of currency.
-    amount_xaf and price_xaf are their released names. Times are in UTC, or null
-    if the event has not happened. phone_number is masked. is_unclear means that the gateway does not know yet whether
-    the buyer was charged. days is 0 for storage that lasts for ever.
+    "amount" is the amount charged, and "price" is the tier's price at the time of purchase, both in whole units of
+    "currency". "amount_xaf" and "price_xaf" are the same values under their previously released names. Times are in
+    UTC, or null if the event hasn't happened. "phone_number" is masked. "is_unclear" means that the gateway doesn't
+    know yet whether the customer was charged. "days" is 0 for storage that never expires.
     """
     return {
         "payment_id": payment.payment_id,

@@ -1,4 +1,6 @@
-"""Open a recovery kit: a kit file, or the newest sealed kit below some folders, for which the code is asked."""
+"""Open a recovery kit, either from a kit file or by prompting for the code and unsealing the newest sealed kit in the
+given folders.
+"""
 
 from __future__ import annotations
 
@@ -26,14 +28,16 @@ if TYPE_CHECKING:
 
     T = TypeVar("T")
 
-# This reaches a node in /var/lib/cloudgrpc/cloudgrpc-data of a system's disk that is mounted at /media/USER/DISK.
+# Deep enough to reach a node in /var/lib/cloudgrpc/cloudgrpc-data on a system disk mounted at /media/USER/DISK.
 MAX_DEPTH = 7
 
 
 def open_kit(place: Path) -> dict[str, bytes]:
-    """Return the files of a kit by name. `place` is a kit file, a sealed kit, or a folder with nodes' folders below it.
+    """Return a recovery kit's files, keyed by name.
 
-    Raises: LocalFile, SecretsBackupWrong, and the errors of `open_newest`.
+    `place` is a kit file, a sealed kit, or a folder that has node folders somewhere beneath it.
+
+    Raises: LocalFile, SecretsBackupWrong, and any error from `open_newest`.
     """
     try:
         is_sealed = place.is_dir() or sealed_kit.read(place).startswith(sealed_kit.MAGIC)
@@ -43,9 +47,9 @@ def open_kit(place: Path) -> dict[str, bytes]:
 
 
 def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
-    """Ask for the code, and return the files of the newest sealed kit that it opens at or below these places.
+    """Prompt for the recovery code, and return the files of the newest kit in `places` that it unseals.
 
-    Raises: SealedKitMissing before any question, and the errors of `ask_code`.
+    Raises: SealedKitMissing (before prompting), and any error from `ask_code`.
     """
     kits = sorted(_intact_kits(places), reverse=True)
     if not kits:
@@ -63,9 +67,11 @@ def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
 
 
 def ask_code(use: Callable[[str], T]) -> T:
-    """Read the code from standard input, and return what `use` makes of it. A person may retry until an empty line.
+    """Read the recovery code from standard input, pass it to `use`, and return the result.
 
-    Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, and the RecoveryCodeWrong of `use`.
+    At a terminal, the user can retry until they enter an empty line.
+
+    Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, and RecoveryCodeWrong from `use`.
     """
     while True:
         prompt = tr("Enter the code from your recovery sheet: ")
@@ -94,7 +100,7 @@ def _intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_kit.Label, Pat
 def _find(place: Path) -> Iterator[Path]:
     if os.path.isfile(place):  # noqa: PTH113 - never raises
         yield place
-    # Links are followed, because a data folder links to its nodes' disks.
+    # Follow symlinks, because a data folder links to its nodes' disks.
     for folder, subfolders, names in os.walk(place, followlinks=True):
         path = Path(folder, sealed_kit.NAME)
         if path.name in names and os.path.isfile(path):  # noqa: PTH113 - Path.is_file raises on a damaged disk

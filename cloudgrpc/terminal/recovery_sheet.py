@@ -1,4 +1,4 @@
-"""Show a new recovery code as a sheet, and let the operator prove that she has copied it."""
+"""Show a new recovery code on a recovery sheet, and check that the admin has copied it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ GROUPS_ASKED = 2
 
 
 def text(code: str, address: str) -> str:
-    """Return the sheet for the drive at this address. It fits a terminal of 80 by 24."""
+    """Return the recovery sheet for the server at `address`. It fits in an 80x24 terminal."""
     groups = code.replace("-", "  ")
     numbers = "  ".join(f"({number})".center(recovery_code.GROUP_LENGTH) for number in _numbers())
     title = render.printable(f"{time.strftime('%Y-%m-%d')}  {address}")
@@ -43,7 +43,10 @@ from a node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
 
 
 def is_copied(code: str, address: str) -> bool:
-    """Show the sheet, hide it, and ask for some groups, until they are right. Return False if she puts it off."""
+    """Show the recovery sheet, hide it, and ask for some of the code's groups until they are correct.
+
+    Return False if the admin chooses to do this later.
+    """
     remark = tr("To print this recovery sheet instead, run:  sudo cloudgrpc secrets code --sheet FILE")
     while True:
         _show(f"{text(code, address)}{remark}")
@@ -64,7 +67,7 @@ def is_copied(code: str, address: str) -> bool:
 
 
 def _show(sheet: str) -> None:
-    # Standard output may be copied into a log.
+    # Show the sheet on stderr, because stdout may be copied to a log.
     sys.stdout.flush()
     print(ENTER_SCREEN + sheet, file=sys.stderr)
     try:

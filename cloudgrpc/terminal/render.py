@@ -1,6 +1,6 @@
-"""Format sizes, dates, names, tables and errors for people, and print JSON for programs.
+"""Format sizes, dates, names, tables and errors for users, and print JSON for programs.
 
-The library rich is imported only when needed, because it takes longer to load than most commands take to run.
+The rich library is only imported when needed, because it takes longer to import than most commands take to run.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-# A pipe is assumed to have this many columns, so that no line wraps.
+# The width assumed for a pipe, so that lines never wrap.
 PIPE_WIDTH = 100_000
 
-# These are codes of ANSI styles.
+# ANSI style codes.
 BOLD = "1"
 DIM = "2"
 FOLDER = "1;34"
@@ -36,9 +36,9 @@ NOT_ASCII = re.compile("[^\n -~]")
 
 
 def printable(text: str) -> str:
-    """Replace characters of an untrusted text that could control the terminal or change the order of the letters.
+    """Replace characters in untrusted text that could control the terminal or reorder the text.
 
-    Every kind of space becomes a plain one, and direction marks are left out, so that a user can type what is shown.
+    All kinds of space become plain spaces and direction marks are removed, so that users can type what they see.
     """
     if text.isprintable():
         return text
@@ -46,7 +46,7 @@ def printable(text: str) -> str:
 
 
 def local_time(rfc3339: str) -> str:
-    """Convert an RFC 3339 time to this computer's time zone. Return any other text as it is, but printable."""
+    """Convert an RFC 3339 timestamp to local time. Any other text is just made printable."""
     try:
         moment = datetime.fromisoformat(rfc3339)
     except ValueError:
@@ -54,7 +54,7 @@ def local_time(rfc3339: str) -> str:
     try:
         return moment.astimezone().strftime(LOCAL_TIME)
     except OSError:
-        # Windows knows no time zone before 1970.
+        # Windows can't look up the time zone for times before 1970.
         return moment.astimezone(datetime.now().astimezone().tzinfo).strftime(LOCAL_TIME)
 
 
@@ -70,7 +70,7 @@ def duration_text(seconds: float) -> str:
 
 
 def speed_text(size: int, seconds: float) -> str:
-    """Return the size of a transfer. If it took a second or more, add the duration and the speed."""
+    """Format the size of a transfer, adding the duration and speed if it took at least a second."""
     if seconds < 1:
         return format_size(size)
     return f"{format_size(size)}, {duration_text(seconds)}, {format_size(round(size / max(seconds, 0.001)))}/s"
@@ -83,11 +83,10 @@ def styled(text: str, style: str) -> str:
 
 
 def print_failure(error: CloudError, is_in_shell: bool = False, where: str = "") -> None:
-    """Print an error and its hint on stderr, one line each.
+    """Print an error and its hint to stderr, on separate lines.
 
-    `is_in_shell`: the user types commands at the shell's prompt, so remove `cloudgrpc shell` from the hint.
-
-    `where`: text to print before the error, such as a line number.
+    `is_in_shell` means that the user is at the shell's prompt, so `cloudgrpc shell` is removed from the hint. `where`
+    is a prefix for the error, such as a line number.
     """
     advice = advice_of(error)
     if is_in_shell:
@@ -99,12 +98,12 @@ def print_failure(error: CloudError, is_in_shell: bool = False, where: str = "")
 
 
 def print_json(document: object) -> None:
-    """Print one JSON document on stdout."""
+    """Print a JSON document to stdout."""
     print(_json(document))
 
 
 def print_json_list(documents: Iterable[object]) -> None:
-    """Print a JSON list on stdout. Print each member as soon as it is available."""
+    """Print a JSON list to stdout, writing each item as soon as it is available."""
     before = "[\n"
     for document in documents:
         print(f"{before}{textwrap.indent(_json(document), '  ')}", end="")
@@ -121,9 +120,9 @@ def _json(document: object) -> str:
 
 
 def print_table(columns: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = ()) -> None:
-    """Print a table. `right`: titles of the columns to align right, such as those with numbers.
+    """Print a table. `right` lists the titles of columns to right-align, such as numeric columns.
 
-    At a terminal the last column wraps. In a pipe every row is one line.
+    In a terminal, the last column wraps. In a pipe, each row is a single line.
     """
     from rich.table import Table
     from rich.text import Text
@@ -156,5 +155,5 @@ def console_on(is_terminal: bool) -> Console:
 
 
 def path_words(path: str, is_folder: bool) -> str:
-    """Return a path to print. The path of a folder ends with a slash."""
+    """Format a path for display, with a trailing slash for folders."""
     return printable(f"{path.rstrip('/')}/" if is_folder else path)

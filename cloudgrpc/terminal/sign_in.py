@@ -1,4 +1,4 @@
-"""Sign users in: send a code by e-mail, check the typed code, create an account or log in, and store the session."""
+"""Sign users in: email a code, verify it, create an account or log in, and store the session."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 CODE_DIGITS = 6
 
-# `_read_code` returns this if the user wants a new code.
+# The value that `_read_code` returns when the user wants a new code.
 NEW_CODE = ""
 
 NEW_CODE_WORDS = {"", "resend"}
@@ -42,7 +42,7 @@ LEAVING_WORDS = {"exit", "quit"}
 
 
 class SignInPrompts(Protocol):
-    """The way in which a sign-in asks the user questions and reports results."""
+    """The interface that the sign-in flow uses to prompt the user and report results."""
 
     @property
     def is_there(self) -> bool:
@@ -65,16 +65,16 @@ class SignInFlow:
     def enroll(self, email: str, full_name: str) -> SignIn:
         """Create an account and sign in to it.
 
-        Raises: SignInLeft if the user cancelled, TermsDeclined, AlreadyEnrolled, and other errors of the gateway.
+        Raises: SignInLeft if the user cancelled, TermsDeclined, AlreadyEnrolled, and other gateway errors.
         """
-        # The terms come first, because a code would expire while the user reads them.
+        # Show the terms first, because a code would expire while the user is reading them.
         version = self._ask_for_terms()
         return self._accept(self._enroll(email, full_name, self.prove(email)), version)
 
     def _ask_for_terms(self) -> str:
-        """Show the drive's terms of use, and return the version that the user accepts. Raises: TermsDeclined.
+        """Show the terms of use, and return the version that the user accepts. Raises: TermsDeclined.
 
-        Return "" without a question in a script, or if the gateway has no terms or is too old for them.
+        Return "" without prompting in a script, or if the gateway has no terms or is too old to support them.
         """
         language = of_system(os.environ)
         terms = pb.TermsResponse()
@@ -95,7 +95,7 @@ class SignInFlow:
     def _accept(self, sign_in: SignIn, version: str) -> SignIn:
         if version:
             request = pb.AcceptTermsRequest(session_token=sign_in.session_token, version=version)
-            # If the terms have just changed, the next sign-in asks again.
+            # If the terms have just changed, the user is asked again at their next sign-in.
             with suppress(TermsChanged):
                 self._gateway.call(self._gateway.auth.AcceptTerms, request)
         return sign_in
@@ -105,14 +105,14 @@ class SignInFlow:
         try:
             reply = self._gateway.call(self._gateway.auth.Enroll, request)
         except AlreadyEnrolled as error:
-            # The gateway's error has only a message, but the hint also needs the e-mail address.
+            # The gateway's error only has a message, but the hint also needs the email address.
             raise AlreadyEnrolled(email=email) from error
         return self._store_session(email, reply.session_token)
 
     def login(self, email: str, *, may_enroll: bool = False) -> SignIn:
-        """Sign in to an account. `may_enroll`: if there is none, offer a user at a terminal to create it.
+        """Sign in to an account. With `may_enroll`, offer to create a missing account if the user can be asked.
 
-        Raises: SignInLeft if the user cancelled, AccountUnknown, and other errors of the gateway.
+        Raises: SignInLeft if the user cancelled, AccountUnknown, and other gateway errors.
         """
         request = pb.LoginRequest(email=email, verification_token=self.prove(email))
         try:
@@ -125,14 +125,14 @@ class SignInFlow:
             raise AccountUnknown(email=email) from error
         sign_in = self._store_session(email, reply.session_token)
         auth = self._gateway.auth
-        # Declining the terms locks nobody out.
+        # Declining the terms doesn't lock the user out.
         with suppress(TermsDeclined):
             if self._gateway.call(auth.WhoAmI, pb.WhoAmIRequest(session_token=reply.session_token)).terms_due:
                 self._accept(sign_in, self._ask_for_terms())
         return sign_in
 
     def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
-        """Enroll with the token that a refused login has left unused. Return None if the user declines."""
+        """Offer to create an account with the unused token from a rejected login. Return None if declined."""
         self._user.tell(f"There's no account for {email} yet. Enter your name to create one, or press Enter to cancel.")
         while True:
             try:
@@ -147,9 +147,9 @@ class SignInFlow:
                 self._user.tell(f"The name {error.reason}." if "reason" in error.facts else str(error))
 
     def change_email(self, session_token: str, email: str, new_email: str) -> SignIn:
-        """Prove both addresses, move the account, and store the session under its new address.
+        """Verify both email addresses, switch the account to the new one, and store the session under it.
 
-        Raises: SignInLeft if the user cancelled, EmailTaken, and other errors of the gateway.
+        Raises: SignInLeft if the user cancelled, EmailTaken, and other gateway errors.
         """
         request = pb.ChangeEmailRequest(session_token=session_token, new_email=new_email)
         self._user.tell(f"Step 1 of 2: verify {email}")
@@ -159,7 +159,7 @@ class SignInFlow:
         return self._store_session(self._gateway.call(self._gateway.auth.ChangeEmail, request).email, session_token)
 
     def prove(self, email: str) -> str:
-        """Send a code to `email`, let the user type it, and return a verification token for this address.
+        """Send a code to `email`, prompt the user for it, and return a verification token for that address.
 
         Raises: SignInLeft if the user cancelled, MailFailed.
         """
@@ -169,7 +169,7 @@ class SignInFlow:
             if code == NEW_CODE:
                 self._send_code(email, "In the meantime, you can still use your most recent code.")
                 continue
-            # The gateway knows this computer by its device token, so strangers cannot use up its codes.
+            # The device token identifies this computer to the gateway, so that other people can't use up its codes.
             request = pb.VerifyOTPRequest(email=email, otp=code, device_token=self._device_token())
             try:
                 reply = self._gateway.call(self._gateway.auth.VerifyOTP, request)
@@ -192,7 +192,7 @@ class SignInFlow:
         return self._store.device_token(self._gateway.address)
 
     def _send_code(self, email: str, meanwhile: str) -> None:
-        """Send a code. `meanwhile`: what to tell the user if the gateway refuses to send another code so soon."""
+        """Send a code. `meanwhile` is the advice to show if the gateway won't send another code yet."""
         request = pb.SendOTPRequest(email=email, accept_recent=True, device_token=self._device_token())
         try:
             reply = self._gateway.call(self._gateway.auth.SendOTP, request, MAIL_TIMEOUT_S)
@@ -217,7 +217,7 @@ class SignInFlow:
             self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new code.")
 
     def _read_code(self) -> str:
-        """Ask until the user types six digits or an operator's link. Return that, or NEW_CODE to send a new code."""
+        """Prompt until the user enters six digits or a sign-in link. Return that, or `NEW_CODE` to resend."""
         while True:
             try:
                 typed = self._user.ask("Code: ")
@@ -230,7 +230,7 @@ class SignInFlow:
                 return NEW_CODE
             if code_in(word):
                 return word
-            # Check the format here, because the gateway allows only a few attempts, and a typing error would use one.
+            # Check the format here, because the gateway only allows a few attempts and a typo would waste one.
             if len(word) == CODE_DIGITS and word.isascii() and word.isdigit():
                 return word
             self._user.tell(

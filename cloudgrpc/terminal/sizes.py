@@ -1,4 +1,4 @@
-"""Convert sizes that users type, such as 10M, 1,5 GB or 10 Mo."""
+"""Parse sizes entered by users, such as 10M, 1,5 GB or 10 Mo."""
 
 from __future__ import annotations
 
@@ -15,25 +15,25 @@ if TYPE_CHECKING:
 
 SIZE = re.compile(r"([\d.,][\d., ']{0,40}?)\s*([kmgtp]?)(?:i?[bo]|bytes?|octets?)?", re.ASCII | re.IGNORECASE)
 
-# This matches a unit that is a word of its own. It is strict, because `go` and `M` may be names.
+# A unit passed as a separate argument. The pattern is strict, because `go` and `M` could be names.
 UNIT = re.compile(r"[kKMGTP]i?[Bo]")
 
 DECIMAL = re.compile(r"\d*[.,]?\d+")
 GROUPED = re.compile(r"(?P<whole>[1-9]\d{0,2}([., '])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](?P<fraction>\d+))?")
 FACTORS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "p": 1 << 50}
 
-# This is the largest int64, the type in which the gRPC API sends sizes.
+# The maximum value of int64, the type that the gRPC API uses for sizes.
 MAX_SIZE_BYTES = (1 << 63) - 1
 
 
 def size(word: str) -> int:
-    """Convert an argument to bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
+    """Parse a size into bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
     found = SIZE.fullmatch(plain_number(word))
     bytes_ = -1
     numbers = _numbers(found[1], has_prefix=bool(found[2])) if found else None
     if found and numbers:
         try:
-            # A number such as 1,500 has two readings, so a user at a terminal is asked which one is meant.
+            # A number such as 1,500 is ambiguous, so a user at a terminal is asked which value they mean.
             number = one_of(word, {f"{number:g}{found[2].upper()}B": number for number in numbers})
         except UsageWrong as error:
             raise argparse.ArgumentTypeError(str(error).rstrip(".")) from error
@@ -44,7 +44,7 @@ def size(word: str) -> int:
 
 
 def with_units(words: Sequence[str], options: Container[str]) -> list[str]:
-    """Join the two words of a size that was typed without quotes after one of the options, as in `--larger 10 MB`."""
+    """Join an unquoted number and unit that follow one of `options`, as in `--larger 10 MB`."""
     joined: list[str] = []
     for word in words:
         if UNIT.fullmatch(word) and len(joined) > 1 and joined[-2] in options and DECIMAL.fullmatch(joined[-1]):
@@ -55,7 +55,7 @@ def with_units(words: Sequence[str], options: Container[str]) -> list[str]:
 
 
 def _numbers(text: str, *, has_prefix: bool) -> list[float]:
-    """Return what a number can mean. A single point is always decimal, and there are no fractions of a byte."""
+    """Return a number's possible values. A single dot is always a decimal point, and bytes are whole."""
     decimal = [float(text.replace(",", "."))] if DECIMAL.fullmatch(text) else []
     grouped = GROUPED.fullmatch(text)
     if not grouped or (decimal and "." in text):

@@ -1,6 +1,6 @@
-"""Print a table page by page while its rows arrive, so that a long table needs only the memory of one page.
+"""Print a table page by page as its rows arrive, so that only one page is in memory at a time.
 
-It looks like the tables of `render.print_table`. Columns become wider if a later page needs more space.
+The output looks like that of `render.print_table`. Columns are widened if a later page needs more space.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
 GAP = "  "
 
-# If the last column has fewer terminal cells than this, the terminal wraps it instead.
+# If less than this width is left for the last column, wrapping is left to the terminal.
 MIN_FOLD = 16
 
 
 class StreamTable:
     def __init__(self, titles: Sequence[str], right: Collection[str] = ()) -> None:
-        """`right`: titles of the columns to align right, such as those with numbers.
+        """Create a table. `right` lists the titles of columns to right-align, such as numeric columns.
 
-        At a terminal the last column wraps. In a pipe every row is one line.
+        In a terminal, the last column wraps. In a pipe, each row is a single line.
         """
         self._titles = titles
         self._right = [title in right for title in titles]
@@ -33,9 +33,10 @@ class StreamTable:
         self._is_begun = False
 
     def add(self, rows: Sequence[Sequence[str]], styles: Sequence[str] = ()) -> None:
-        """Print a page of rows, and the titles before the first page. `styles`: an ANSI style for each last cell.
+        """Print a page of rows, preceded by the header if this is the first page.
 
-        All columns but the last are padded. At a terminal the last one wraps within its own column.
+        `styles` gives an ANSI style for each row's last cell. All columns except the last are padded. In a terminal,
+        the last cell wraps within its own column.
         """
         if not rows:
             return
@@ -59,7 +60,7 @@ class StreamTable:
         _print_lines(lines)
 
     def _padded(self, index: int, column: Sequence[str]) -> list[str]:
-        """Return the cells of a column with equal widths, and widen the column if necessary."""
+        """Pad a column's cells to the same width, widening the column if necessary."""
         is_ascii = all(map(str.isascii, column))
         widths = list(map(len if is_ascii else cells, column))
         maximum = max(self._widths[index], *widths)
@@ -74,13 +75,14 @@ def _print_lines(lines: Sequence[str]) -> None:
     try:
         print("\n".join(lines))
     except UnicodeEncodeError:
-        # Printing line by line shows what comes before the failure, and lets the error name only its own line.
+        # Retry line by line, so that the lines before the failure are shown and the error only refers to the failing
+        # line.
         for line in lines:
             print(line)
 
 
 def cells(text: str) -> int:
-    """Return how many terminal cells the text takes."""
+    """Return the width of the text in terminal cells."""
     if text.isascii():
         return len(text)
     from rich.cells import cell_len

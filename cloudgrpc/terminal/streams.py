@@ -1,4 +1,4 @@
-"""Prepare the standard streams for a narrow locale, a full disk, and a caller that has closed them."""
+"""Make the standard streams cope with a limited output encoding, a full disk, or being closed by the caller."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ ESCAPE = "cloudgrpc-escape"
 
 
 class Output(io.FileIO):
-    """Standard output, which reports its first failure and discards everything after it.
+    """A standard output stream that reports its first write error and discards all later output.
 
-    Otherwise Python would write its buffer again on exit, and report the failure a second time.
+    Otherwise, Python would flush its buffer again on exit and report the error a second time.
     """
 
     _has_failed = False
 
     def write(self, data: Any, /) -> int:
-        """Write bytes. Raises: BrokenPipeError if the reader has ended, as `head` does; OutputFailed."""
+        """Write bytes. Raises: BrokenPipeError if the reader has exited, as `head` does; OutputFailed."""
         if self._has_failed:
             return len(data)
         try:
@@ -39,17 +39,18 @@ class Output(io.FileIO):
 
 
 def prepare(*, is_server: bool) -> None:
-    """Replace closed streams, and make failures of standard output raise OutputFailed.
+    """Replace closed streams, and make write errors on standard output raise OutputFailed.
 
-    `is_server`: the output is only a log, and the process must go on without it.
+    `is_server` means that the output is only a log, and the process must keep running without it.
     """
-    # A program that calls this one has its own streams.
+    # If another program is calling this one and has installed its own streams, leave them alone.
     if sys.stdout is not sys.__stdout__:
         return
-    # In this order each gets its usual descriptor, which a socket or a user's file would get otherwise.
+    # Opening the streams in this order gives each its usual descriptor, which would otherwise go to a socket or a
+    # user's file.
     for name, mode, access in (
         ("stdin", "r", os.O_RDONLY),
-        # A closed stdout is opened read-only for a client, so that writing to it still fails.
+        # For a client, reopen a closed stdout as read-only, so that writing to it still fails.
         ("stdout", "w", os.O_WRONLY if is_server else os.O_RDONLY),
         ("stderr", "w", os.O_WRONLY),
     ):
@@ -57,7 +58,7 @@ def prepare(*, is_server: bool) -> None:
             setattr(sys, name, os.fdopen(os.open(os.devnull, access), mode, errors="backslashreplace", closefd=False))
     is_console = console.adapt_streams()
     if isinstance(sys.stdin, io.TextIOWrapper):
-        # Undecodable bytes are kept as they are in arguments, so that the command can name the fault.
+        # Preserve undecodable bytes, as Python does for arguments, so that the command can report the problem.
         sys.stdin.reconfigure(errors="surrogateescape")
     old = sys.stdout
     if not isinstance(old, io.TextIOWrapper):
@@ -71,7 +72,7 @@ def prepare(*, is_server: bool) -> None:
 
 
 def can_show(text: str) -> bool:
-    """Return whether the encoding of standard output has all characters of `text`."""
+    """Return whether standard output's encoding supports every character in `text`."""
     try:
         text.encode(sys.stdout.encoding or "utf-8")
     except UnicodeEncodeError:
@@ -80,20 +81,20 @@ def can_show(text: str) -> bool:
 
 
 def _escape(error: UnicodeError) -> tuple[str | bytes, int]:
-    """Escape a character as JSON does, so that the output of --json keeps its meaning."""
+    """Escape a character in JSON style, so that --json output keeps its meaning."""
     import json
 
     if not isinstance(error, UnicodeEncodeError):
         raise error
     letter = error.object[error.start]
-    # This is a byte of an argument or of a local name that Python could not decode.
+    # A byte in an argument or local filename that Python couldn't decode.
     if "\udc80" <= letter <= "\udcff":
         return os.fsencode(letter), error.start + 1
     _explain_escapes()
     return json.dumps(letter)[1:-1], error.start + 1
 
 
-# The cache makes this run only once.
+# The cache ensures that this only runs once.
 @functools.cache
 def _explain_escapes() -> None:
     print(

@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 
 
 class ActionParser(Parser):
-    """The parser of one subcommand."""
+    """The parser for a single subcommand."""
 
     def __init__(self, *, prog: str, description: str, examples: str, **_newer: object) -> None:
-        """argparse passes keyword arguments. `_newer` accepts those that only newer Python versions pass."""
+        """Accept argparse's keyword arguments. `_newer` absorbs those that only newer Python versions pass."""
         super().__init__(prog, description, examples)
 
 
 class Actions:
-    """The subcommands of one command. `otherwise` runs if the user types no subcommand."""
+    """A command's subcommands. `otherwise` runs if the user doesn't specify one."""
 
     def __init__(self, parser: Parser, otherwise: Run) -> None:
         parser.set_defaults(action=otherwise)

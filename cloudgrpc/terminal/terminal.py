@@ -1,4 +1,4 @@
-"""Ask questions, and print hints and progress for a user at a terminal. Scripts are never asked."""
+"""Prompts, hints and progress output for a user at a terminal. Scripts are never prompted."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 DRAWN_EVERY_S = 0.2
 
-# In a log, progress cannot overwrite a line, so it is printed less often.
+# Progress lines can't be overwritten in a log, so they are printed less often.
 LOGGED_EVERY_S = 10.0
 
 FROM_THE_START = "\r"
@@ -29,7 +29,7 @@ CLEAR = "\x1b[K"
 
 
 class AtStdin:
-    """Asks questions on stderr, and reads the answers of a user or a script from stdin."""
+    """Prints prompts to stderr, and reads answers from stdin, whether from a user or a script."""
 
     @property
     def is_there(self) -> bool:
@@ -76,12 +76,12 @@ def hint(*lines: str) -> None:
 
 
 def shell_quoted(word: str) -> str:
-    """Return a word as the user must type it in a command line, with quotes if it needs them."""
-    # The shells of Windows know only double quotes.
+    """Return an argument as the user would type it on a command line, quoted if necessary."""
+    # Windows shells only support double quotes.
     if not console.ESCAPE and '"' not in word:
         return word if re.fullmatch(r"[\w@+=:./\\-]+", word) else f'"{word}"'
     if "'" in word and not set(word) & set('"\\$`!'):
-        # This is easier to read than the quotes of shlex, which would write 'it'"'"'s'.
+        # This is easier to read than shlex's quoting, which would produce 'it'"'"'s'.
         return f'"{word}"'
     return shlex.quote(word)
 
@@ -106,7 +106,7 @@ def confirm_change(question: str) -> bool:
 
 
 def confirm_by_name(prompt: str, name: str) -> bool:
-    """Ask the user to type `name`, to confirm a change that cannot be undone. Return whether they did."""
+    """Ask the user to type `name` to confirm an irreversible change. Return whether they did."""
     return ask(render.printable(prompt)) == name or _unchanged()
 
 
@@ -116,9 +116,9 @@ def _unchanged() -> bool:
 
 
 def choose(title: str, choices: Sequence[str]) -> int | None:
-    """Ask the user to choose by number, and return the index of the choice.
+    """Ask the user to choose from a numbered list, and return the index of their choice.
 
-    Enter chooses the first. Return None if the user pressed Ctrl-D.
+    Pressing Enter selects the first option. Return None if the user pressed Ctrl-D.
     """
     user = AtStdin()
     user.tell(title)
@@ -135,15 +135,15 @@ def choose(title: str, choices: Sequence[str]) -> int | None:
 
 
 class ProgressLine:
-    """Prints the progress of an operation on stderr.
+    """Prints an operation's progress to stderr.
 
-    A terminal shows it in one line that is overwritten. A log gets a new line every ten seconds.
+    In a terminal, a single line is updated in place. In a log, a new line is printed every ten seconds.
     """
 
     def __init__(self) -> None:
         self._is_terminal = sys.stderr.isatty()
         self._is_drawn = False
-        # A terminal shows the first line immediately. A log gets it after LOGGED_EVERY_S.
+        # Show the first line immediately in a terminal, but only after `LOGGED_EVERY_S` in a log.
         self._shown_at = -DRAWN_EVERY_S if self._is_terminal else time.monotonic()
 
     def tell(self, words: str) -> None:
@@ -153,7 +153,7 @@ class ProgressLine:
         self._shown_at = now
         words = render.printable(words)
         if self._is_terminal:
-            # Cut the line to the terminal's width, because a wrapped line could not be overwritten.
+            # Truncate the line to the terminal width, because a wrapped line can't be overwritten.
             width = shutil.get_terminal_size().columns - 1
             print(f"{FROM_THE_START}{words[:width]}{CLEAR}", end="", file=sys.stderr, flush=True)
             self._is_drawn = True

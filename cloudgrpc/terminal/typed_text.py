@@ -1,4 +1,4 @@
-"""Read the text that a command gets as an argument, in a file or on standard input, in any ordinary encoding."""
+"""Read a command's text input from an argument, a file or standard input, in any common encoding."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from cloudgrpc.text.reasons import system_reason
 
 MAX_BYTES = 2 << 20
 
-# PDF, RTF, and the new and old formats of office programs begin with these bytes.
+# Magic bytes for PDF, RTF, and new and old office document formats.
 DOCUMENTS = (b"%PDF-", b"{\\rtf", b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 
 
 def from_argument(word: str, field: str) -> str:
-    """Return an argument as text, even if `"$(cat FILE)"` has put bytes of Windows-1252 into it.
+    """Decode an argument as text, even if it contains Windows-1252 bytes from `"$(cat FILE)"`.
 
     Raises: InvalidField.
     """
     if not any("\udc80" <= letter <= "\udcff" for letter in word):
         return word
     content = os.fsencode(word)
-    # The shell has dropped the zero bytes of UTF-16, so the text cannot be restored.
+    # The shell has dropped the null bytes from the UTF-16 text, so it can't be recovered.
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise InvalidField(
             field=field, reason=f"is UTF-16 text, which can't be passed as an argument; {text_files.ADVICE}"

@@ -1,4 +1,4 @@
-"""Offer and read the answers yes and no. Both follow from two words of the catalogue, so they cannot disagree."""
+"""Format and parse yes/no answers. Prompts and parsing use the same two catalogue entries, so they always agree."""
 
 from __future__ import annotations
 
@@ -17,16 +17,17 @@ def letter(*, is_yes: bool) -> str:
 
 
 def choices(*, default: bool | None) -> str:
-    """Return a hint such as "[y/N]", whose capital letter is the answer that Enter gives."""
+    """Return a hint such as "[y/N]", where the capital letter is the default answer."""
     yes = letter(is_yes=True)
     no = letter(is_yes=False)
     return f"[{yes.upper() if default else yes}/{no.upper() if default is False else no}]"
 
 
 def read(answer: str) -> bool | None:
-    """Return whether a word or its first letter means yes, or None if it means neither yes nor no.
+    """Parse "yes", "no" or their first letters into a boolean. Return None for any other answer.
 
-    The reader's language decides first, because "n" means yes in Swahili. English and all others are understood too.
+    The selected language takes priority, because "n" means yes in Swahili. English and all the other languages are also
+    accepted.
     """
     for locale in (reader(), *map(Locale, languages.available())):
         yes, no = _words(locale)
@@ -38,7 +39,7 @@ def read(answer: str) -> bool | None:
 
 
 def _words(locale: Locale) -> tuple[str, str]:
-    # Translators: People type this word or its first letter, which must differ from that of "no".
+    # Translators: Users type this word or its first letter, which must differ from the first letter of "no".
     yes = locale.tr("yes", context="typed answer").lower()
     no = locale.tr("no", context="typed answer").lower()
     return (yes, no) if yes[0] != no[0] else ("yes", "no")

@@ -1,1 +1,1 @@
-"""Text as people type and save it: invisible characters, and the encodings of files."""
+"""Helpers for text that users type or save: invisible characters and file encodings."""

@@ -1,7 +1,7 @@
-"""Compare names as people do: in a search, and in the natural order of a list.
+"""Compare names the way people expect, for searching and natural sorting.
 
-This module owns both rules. `web/src/lib/collation.ts` is its translation for the page, and a test compares the two.
-The database stores `sort_key`, so a change here needs a migration that empties that column.
+This module defines both sets of rules. `web/src/lib/collation.ts` is a port for the web app, and a test checks that the
+two agree. The database stores `sort_key`, so any change here needs a migration that clears that column.
 """
 
 from __future__ import annotations
@@ -9,9 +9,10 @@ from __future__ import annotations
 import re
 import unicodedata
 
-# Decomposing would make a space of the first, and of the second a key too long for an index.
+# Replaced before decomposition, which would turn the first character into a space and make the second's key too long
+# for an index.
 _BEFORE = str.maketrans({"\u00b4": "'", "\ufdfa": "\u0635\u0644\u0639\u0645"})
-# What Unicode does not decompose, with the letters of Cameroon's alphabet.
+# Characters that Unicode doesn't decompose, including the letters of Cameroon's alphabet.
 _ALIKE = {
     "'": "`\u2018\u2019\u201a\u201b\u2032\u02b9\u02bb\u02bc\ua78c",
     '"': "«»“”„",
@@ -34,13 +35,14 @@ _ALIKE = {
     "\u03c3": "ς",
 }
 _PLAIN = str.maketrans({letter: plain for plain, letters in _ALIKE.items() for letter in letters})
-# Accents, the vowel points of Hebrew and Arabic, and invisible characters. Other scripts spell with their marks.
+# Accents, Hebrew and Arabic vowel points, and invisible characters. In other scripts, marks are part of the spelling.
 _IGNORED = re.compile(
     "[\u00ad\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u061c\u0640\u064b-\u065f\u0670\u1dc0-\u1dff"
     "\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufe00-\ufe0f\ufeff]"
 )
 
-# In the order of the Unicode Collation Algorithm. In a key they become "!" to "A", which sort before all letters.
+# Punctuation in Unicode Collation Algorithm order. In a sort key, these map to "!" through "A", which sort before all
+# letters.
 _SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$"
 _RANKS = {sign: chr(ord("!") + rank) for rank, sign in enumerate(_SIGNS)}
 _SYMBOL = "B"
@@ -50,7 +52,7 @@ _KEPT_IN_KEY = re.compile(r"[1-9][0-9]*|[^\W\d_]+")
 
 
 def fold(text: str) -> str:
-    """Return one form for texts that differ only in case, accents, ligatures, or kinds of spaces and apostrophes."""
+    """Normalise text to ignore differences in case, accents, ligatures and types of space or apostrophe."""
     if text.isascii():
         return text.lower().replace("`", "'")
     letters = unicodedata.normalize("NFKD", text.translate(_BEFORE)).lower().translate(_PLAIN)
@@ -58,20 +60,20 @@ def fold(text: str) -> str:
 
 
 def sort_key(name: str) -> str:
-    """Return a text whose code points give the natural order: signs, numbers by their value, then folded letters.
+    """Return a key that sorts naturally by code point: punctuation, numbers by value, then folded letters.
 
-    The name itself ends the key, so two names have one key only if they cannot be in one folder.
+    The key ends with the name itself, so two names only share a key if they can't coexist in a folder.
     """
     return f"{_NO_LETTER.sub(_ranked, fold(name))} {unicodedata.normalize('NFC', name)}"
 
 
 def path_key(path: str) -> list[str]:
-    """Return a key for the natural order of paths, in which a folder's contents follow it."""
+    """Return a natural sort key for a path, which places a folder's contents directly after the folder."""
     return [sort_key(name) for name in path.split("/")]
 
 
 def key_parts(text: str) -> list[str]:
-    """Return runs of letters or digits that occur, in this order, in the key of each name that contains the text."""
+    """Return runs of letters or digits that appear, in order, in the key of every name containing `text`."""
     return _KEPT_IN_KEY.findall(fold(text))
 
 

@@ -1,4 +1,4 @@
-"""Word the reasons of errors so that a command can translate them, in layers that do not know its language."""
+"""Build translatable error reasons in layers that don't know which language the command uses."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ SYSTEM_REASONS = {
 
 
 def system_reason(error: OSError) -> str:
-    """Return why the operating system has refused a call, without the error's number and path."""
-    # Windows and some libraries give the same numbers more exact words.
+    """Return the reason for an operating system error, without the error number or path."""
+    # Windows and some libraries give more specific messages for the same error numbers.
     if error.errno in SYSTEM_REASONS and error.strerror == os.strerror(error.errno):
         return SYSTEM_REASONS[error.errno]
     return error.strerror or str(error)
 
 
 def setting_fault(setting: str, reason: str) -> Phrase:
-    """Return a line that names a setting or a flag, and says what is wrong with it."""
+    """Return a message that names a setting or flag and says what is wrong with it."""
     return Phrase("{setting}: {reason}", setting=setting, reason=reason)
 
 
 def as_lines(reasons: Sequence[str]) -> Phrase:
-    """Join reasons by line breaks, so that each can still be translated."""
+    """Join reasons with line breaks, keeping each one translatable."""
     facts: dict[str, Any] = {f"line{number}": reason for number, reason in enumerate(reasons)}
     return Phrase("\n".join(f"{{{name}}}" for name in facts), **facts)

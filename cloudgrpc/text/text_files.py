@@ -1,4 +1,4 @@
-"""Read the text files that people write, however their editor saved them."""
+"""Read user-written text files, however their editor saved them."""
 
 from __future__ import annotations
 
@@ -12,56 +12,58 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 BOM = "\ufeff"
-# By the byte-order mark, or by the zeros of a first letter in ASCII. UTF-32 is first, because it begins like UTF-16.
+# Encodings detected by a byte-order mark, or by the null bytes in an initial ASCII character. UTF-32 is checked first,
+# because it starts like UTF-16.
 WIDE = (
     (rb"\xff\xfe\0\0|[^\0]\0\0\0", "utf-32-le"),
     (rb"\0\0\xfe\xff|\0\0\0[^\0]", "utf-32-be"),
     (rb"\xff\xfe|[^\0]\0", "utf-16-le"),
     (rb"\xfe\xff|\0[^\0]", "utf-16-be"),
 )
-# Windows-1252 would misread these: whole words of another script, and the accented letters of DOS and old Macs.
+# Bytes that Windows-1252 would misread: whole words in another script, and accented letters from DOS and old Macs.
 NOT_WESTERN = rb"[\x80-\xff]{4}|[\x81-\x83\x87-\x8a\x8d-\x90\x9d]"
 ADVICE = "save the file as UTF-8"
 
 
 def read(path: Path) -> str:
-    """Return the text of a file as `decode` does. Raises: OSError, ValueError."""
+    """Read a file and decode it with `decode`. Raises: OSError, ValueError."""
     return decode(path.read_bytes())
 
 
 def decode(content: bytes) -> str:
-    """Return text in UTF-8, UTF-16, UTF-32 or Windows-1252, with line feeds and without byte-order marks.
+    """Decode UTF-8, UTF-16, UTF-32 or Windows-1252, normalising line endings and removing byte-order marks.
 
-    Raises: ValueError with the number of a line in another encoding. It never quotes the line, which may be a secret.
+    Raises: ValueError if a line uses another encoding. The error gives the line number but never quotes the line, which
+    may contain a secret.
     """
     if encoding := wide_encoding(content):
         try:
             content = content.decode(encoding).encode()
         except UnicodeError:
             raise ValueError(f"isn't valid {encoding[:6].upper()}; {ADVICE}") from None
-    # The command `copy` of Windows ends files with Ctrl-Z.
+    # The Windows `copy` command appends Ctrl-Z to files.
     lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))
-    # Each line on its own, because another program may have appended to the file.
+    # Decode each line separately, because another program may have appended to the file.
     return "\n".join(_line(line.removeprefix(codecs.BOM_UTF8), number) for number, line in enumerate(lines, 1))
 
 
 def decode_digest_key(content: bytes) -> str:
-    """Return the text with its byte-order mark if it is UTF-8. Existing sessions were digested with that mark."""
+    """Decode a digest key, keeping any UTF-8 byte-order mark because existing session digests depend on it."""
     with suppress(UnicodeDecodeError):
         return content.decode()
     return decode(content)
 
 
 def decode_leniently(content: bytes) -> str:
-    """Return the text with replacement characters for what cannot be read, for callers that check it themselves."""
+    """Decode text, using replacement characters for invalid bytes, for callers that validate it themselves."""
     return content.decode(wide_encoding(content) or "utf-8", errors="replace").removeprefix(BOM)
 
 
 def adapted(stream: TextIO) -> TextIO:
-    """Set a stream that was not read yet, such as standard input, to the encoding of its first bytes, and return it.
+    """Detect and set the encoding of an unread stream, such as standard input, and return the stream.
 
-    UTF-16 and UTF-32 are recognised, and a byte-order mark is skipped. Without either sign, the encoding stays. All
-    kinds of line ends are accepted, and undecodable bytes raise no error.
+    UTF-16 and UTF-32 are recognised from the first bytes, and a byte-order mark is skipped. If neither is found, the
+    encoding is unchanged. All line endings are accepted, and undecodable bytes don't raise an error.
     """
     if isinstance(stream, io.TextIOWrapper) and isinstance(stream.buffer, io.BufferedReader):
         start = stream.buffer.peek()
@@ -74,7 +76,7 @@ def adapted(stream: TextIO) -> TextIO:
 
 
 def wide_encoding(start: bytes) -> str:
-    """Return the form of UTF-16 or UTF-32 that a file begins in, or "" for other encodings."""
+    """Return the UTF-16 or UTF-32 variant indicated by a file's first bytes, or "" for other encodings."""
     return next((encoding for pattern, encoding in WIDE if re.match(pattern, start)), "")
 
 

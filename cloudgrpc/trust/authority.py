@@ -1,7 +1,7 @@
-"""The cluster's own certificate authority, in the gateway's data folder.
+"""The cluster's private certificate authority (CA), stored in the gateway's data folder.
 
 <data folder>/certs/    mode 0700
-  ca.crt                the trusted authorities; the first one signs
+  ca.crt                the trusted CA certificates; the first CA signs new certificates
   ca.key                their private keys, mode 0600
 """
 
@@ -33,12 +33,12 @@ log = logging.getLogger(__name__)
 
 KEY_FILE = "ca.key"
 
-# An authority is valid for ten years.
+# A CA certificate is valid for ten years.
 CA_DAYS = 3652
 
 DAY_S = 86400.0
 
-# Two machines' clocks may differ by this much, so a certificate is valid from this long before it is issued.
+# The allowed clock skew between machines. Certificates are backdated by this amount.
 SKEW_S = 300.0
 
 LABEL = r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?"
@@ -48,9 +48,9 @@ NAME_LETTERS = 253
 
 @dataclass(frozen=True)
 class Issued:
-    """A new certificate as PEM, with its serial number in hex and the ID of the authority that signed it.
+    """A newly issued certificate in PEM format, with its serial number (hex) and the ID of the CA that signed it.
 
-    Times are in seconds since 1970.
+    Times are Unix timestamps.
     """
 
     certificate: bytes
@@ -62,7 +62,10 @@ class Issued:
 
 @dataclass(frozen=True)
 class Known:
-    """A trusted authority. `signs`: it signs new certificates. `is_ours`: its private key is on this machine."""
+    """A trusted CA.
+
+    `signs` is true if it signs new certificates, and `is_ours` if its private key is on this machine.
+    """
 
     authority_id: str
     expires_at: int
@@ -71,13 +74,16 @@ class Known:
 
 
 class Authority:
-    """The authorities of the cluster, of which the first one signs.
+    """The cluster's certificate authorities. The first one signs new certificates.
 
-    The files are read again when they change, because commands change them while the gateway runs.
+    The files are reloaded when they change, because commands can modify them while the gateway is running.
     """
 
     def __init__(self, folder: Path, days: float, clock: Callable[[], float] = time.time) -> None:
-        """Use `open` or `create` instead. `folder`: certs/. `days`: how long new certificates are valid."""
+        """Use `open` or `create` instead of calling this directly.
+
+        `folder` is the certs/ folder, and `days` is the lifetime of new certificates.
+        """
         self._folder = folder
         self._days = days
         self._clock = clock
@@ -88,9 +94,9 @@ class Authority:
 
     @classmethod
     def open(cls, folder: Path, days: float = 90, clock: Callable[[], float] = time.time) -> Authority | None:
-        """Return the authority in this folder, or None.
+        """Load the CA from `folder`, or return None if there isn't one.
 
-        Raises: SettingsWrong if it is damaged or accessible to other users; LocalFile.
+        Raises: SettingsWrong if it is corrupt or accessible to other users; LocalFile.
         """
         if not (folder / KEY_FILE).exists():
             return None
@@ -100,7 +106,9 @@ class Authority:
 
     @classmethod
     def create(cls, folder: Path, days: float = 90, clock: Callable[[], float] = time.time) -> Authority:
-        """Return the authority in this folder, or create one. What a crash left incomplete is completed.
+        """Load the CA from `folder`, creating it if necessary.
+
+        If a crash interrupted its creation, this finishes the job.
 
         Raises: SettingsWrong, LocalFile.
         """
@@ -115,7 +123,7 @@ class Authority:
                 keys = _key_pem(_new_key())
                 private_files.write(folder / KEY_FILE, keys)
             if not (folder / CA_FILE).exists():
-                # Made from the existing key, so that the certificates that it signed stay valid.
+                # Reuse the existing key, so that certificates signed with it stay valid.
                 made = [authority._self_signed(key) for key in _keys_in(folder / KEY_FILE, keys).values()]
                 private_files.write(folder / CA_FILE, pem_of(made))
         authority._reload()
@@ -123,18 +131,21 @@ class Authority:
 
     @property
     def life_s(self) -> float:
-        """How long new certificates are valid, in seconds."""
+        """The lifetime of new certificates, in seconds."""
         return self._days * DAY_S
 
     @property
     def bundle(self) -> bytes:
-        """All trusted authorities as PEM. If the files are missing or damaged, this is what was read last."""
+        """The trusted CA certificates in PEM format.
+
+        If the files are missing or corrupt, the last version that was loaded is returned.
+        """
         self._reload_if_valid()
         return pem_of(self._trusted)
 
     @property
     def known(self) -> list[Known]:
-        """All trusted authorities. The first one signs."""
+        """All trusted CAs, starting with the one that signs new certificates."""
         self._reload_if_valid()
         return [
             Known(authority_id(each), _seconds(each.not_valid_after_utc), index == 0, authority_id(each) in self._keys)
@@ -142,22 +153,24 @@ class Authority:
         ]
 
     def issue(self, csr_pem: bytes, identity: Identity, extra_names: Iterable[str] = ()) -> Issued:
-        """Issue a certificate for the public key in the request. Everything else in the request is ignored.
+        """Issue a certificate for the public key in a CSR, ignoring everything else in the CSR.
 
-        `extra_names`: further DNS names and IP addresses. Raises: InvalidField.
+        `extra_names` lists additional DNS names and IP addresses.
+
+        Raises: InvalidField.
         """
         from cryptography import x509
         from cryptography.hazmat.primitives.hashes import SHA256
         from cryptography.x509.oid import ExtendedKeyUsageOID
 
-        # Unlike `bundle`, signing fails if the files are damaged, instead of using what was read last.
+        # Unlike `bundle`, don't fall back on the last loaded version: signing fails if the files are corrupt.
         self._reload()
         signer = self._trusted[0]
         request = read_request(csr_pem)
         key = self._signing_key(signer)
         moment = self._clock()
         life_s = self._days * DAY_S
-        # A certificate never outlives its authority. The added second makes up for `_moment`, which rounds down.
+        # A certificate never outlives its CA. The extra second compensates for `_moment` rounding down.
         expires = min(_moment(moment + life_s) + dt.timedelta(seconds=1), signer.not_valid_after_utc)
         names = [x509.DNSName(identity.host), *map(general_name, dict.fromkeys(extra_names))]
         certificate = (
@@ -184,39 +197,39 @@ class Authority:
         )
 
     def now(self) -> float:
-        """Return the time by which certificates are dated, in seconds since 1970."""
+        """Return the current Unix time from the clock that is used to date certificates."""
         return self._clock()
 
     def shares_folder_with(self, identity: Identity, certificate_pem: bytes) -> bool:
-        """Return whether this certificate lies beside the authority's key, as those of the server's own nodes do."""
+        """Return whether this certificate is stored next to the CA key, as it is for the server's own nodes."""
         return private_files.read(self._folder / f"{identity.name}.crt", is_secret=False) == certificate_pem
 
-    # Replacing the authority takes three steps: add_ca, use_ca, remove_ca.
+    # Rotating the CA takes three steps: `add_ca`, `use_ca`, then `remove_ca`.
 
     def add_ca(self) -> str:
-        """Create another authority, which is trusted but does not sign yet, and return its ID."""
+        """Create a new CA, which is trusted but doesn't sign certificates yet, and return its ID."""
         with private_files.changing(self._folder):
             self._reload()
             key = _new_key()
             certificate = self._self_signed(key)
-            # Write the key first: a key without its certificate does no harm, but a certificate without its key does.
+            # Write the key first: a key without its certificate is harmless, but the reverse isn't.
             self._write_keys([*self._keys.values(), key])
             self._write_trusted([*self._trusted, certificate])
         self._reload()
         return authority_id(certificate)
 
     def use_ca(self, ca_id: str) -> None:
-        """Let this authority sign new certificates from now on. Raises: AuthorityUnknown."""
+        """Sign new certificates with this CA from now on. Raises: AuthorityUnknown."""
         with private_files.changing(self._folder):
             self._reload()
             chosen = self._find(ca_id)
-            # This raises an error if the authority's private key is missing, before any file changes.
+            # Fail before changing any files if the CA's private key is missing.
             self._signing_key(chosen)
             self._write_trusted([chosen, *(each for each in self._trusted if each is not chosen)])
         self._reload()
 
     def remove_ca(self, ca_id: str) -> None:
-        """Stop trusting this authority, and delete its key. Raises: AuthorityUnknown, AuthorityInUse."""
+        """Stop trusting this CA and delete its key. Raises: AuthorityUnknown, AuthorityInUse."""
         with private_files.changing(self._folder):
             self._reload()
             chosen = self._find(ca_id)
@@ -250,9 +263,9 @@ class Authority:
         private_files.write(self._folder / CA_FILE, pem_of(trusted))
 
     def _reload_if_valid(self) -> None:
-        """Read the files if they changed. If they are missing or damaged, log that and keep what was read last.
+        """Reload changed files, but log a warning and keep the last version if they are missing or corrupt.
 
-        Every heartbeat of a node asks for the trusted authorities, and must get them whatever happened to the files.
+        Every node heartbeat asks for the trusted CAs, and must get them no matter what has happened to the files.
         """
         try:
             self._reload()
@@ -264,7 +277,7 @@ class Authority:
             self._logged = str(error)
 
     def _reload(self) -> None:
-        """Read the files if they changed. Raises: SettingsWrong, LocalFile."""
+        """Reload the files if they have changed. Raises: SettingsWrong, LocalFile."""
         path = self._folder / CA_FILE
         key_path = self._folder / KEY_FILE
         mark = (private_files.mark_of(path), private_files.mark_of(key_path))
@@ -284,7 +297,7 @@ class Authority:
         self._file_state = mark
 
     def _self_signed(self, key: EllipticCurvePrivateKey) -> Certificate:
-        """Return the root certificate of an authority with this key. Its name contains the authority's ID."""
+        """Create a self-signed root certificate for this key, with the CA's ID in its name."""
         from cryptography import x509
         from cryptography.hazmat.primitives.hashes import SHA256
 
@@ -307,7 +320,7 @@ class Authority:
 
 
 def read_request(csr_pem: bytes) -> CertificateSigningRequest:
-    """Parse a certificate signing request, and check its signature and kind of key. Raises: InvalidField."""
+    """Parse a certificate signing request, and validate its signature and key type. Raises: InvalidField."""
     from cryptography import x509
     from cryptography.hazmat.primitives.asymmetric.ec import SECP256R1, EllipticCurvePublicKey
 
@@ -316,7 +329,7 @@ def read_request(csr_pem: bytes) -> CertificateSigningRequest:
         key = request.public_key()
         is_signed = request.is_signature_valid
     except Exception as error:
-        # The parser raises several kinds of errors for invalid bytes.
+        # The parser raises several different exception types for invalid input.
         raise InvalidField(field="csr", reason="isn't a valid certificate signing request") from error
     if not is_signed or not isinstance(key, EllipticCurvePublicKey) or not isinstance(key.curve, SECP256R1):
         raise InvalidField(field="csr", reason="must be signed with its own P-256 key")
@@ -324,12 +337,12 @@ def read_request(csr_pem: bytes) -> CertificateSigningRequest:
 
 
 def request_digest(csr_pem: bytes) -> str:
-    """Return the digest of the public key in a request. Raises: InvalidField."""
+    """Return the digest of the public key in a CSR. Raises: InvalidField."""
     return key_digest(read_request(csr_pem).public_key())
 
 
 def general_name(name: str) -> GeneralName:
-    """Convert a host name or IP address to its form in a certificate. Raises: InvalidField."""
+    """Convert a hostname or IP address to an X.509 general name. Raises: InvalidField."""
     from cryptography import x509
 
     try:
@@ -344,7 +357,7 @@ def general_name(name: str) -> GeneralName:
 
 
 def _usage(**allowed: bool) -> Any:
-    """Return the X.509 extension KeyUsage that allows only the named uses. Its constructor demands all nine flags."""
+    """Build a KeyUsage extension that allows only the given uses. Its constructor requires all nine flags."""
     from cryptography import x509
 
     nothing = dict.fromkeys(
@@ -385,7 +398,7 @@ def _key_pem(key: EllipticCurvePrivateKey) -> bytes:
 
 
 def _keys_in(path: Path, pem: bytes) -> dict[str, EllipticCurvePrivateKey]:
-    """Return the private keys in a PEM file by the ID of their authority. Raises: SettingsWrong."""
+    """Return the private keys in a PEM file, keyed by CA ID. Raises: SettingsWrong."""
     from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
     from cryptography.hazmat.primitives.serialization import load_pem_private_key
 

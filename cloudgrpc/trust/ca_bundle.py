@@ -1,4 +1,4 @@
-"""The authorities that a machine trusts, in one PEM file. The first one signs new certificates."""
+"""The CA bundle: a PEM file of the CAs that a machine trusts. The first CA signs new certificates."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 CA_FILE = "ca.crt"
 ID_LETTERS = 8
 
-# The authority's ID follows these words, so that every certificate names its issuer.
+# The start of a CA's subject name. The CA's ID follows it, so that every certificate identifies its issuer.
 SUBJECT = "CloudGrpc authority "
 
 
 def authorities(bundle: bytes) -> list[Certificate]:
-    """Return the authorities in a PEM bundle. Raises: ValueError if the bundle is damaged or has none."""
+    """Parse the CA certificates in a PEM bundle. Raises: ValueError if the bundle is corrupt or empty."""
     from cryptography import x509
 
     found = x509.load_pem_x509_certificates(bundle)
@@ -44,12 +44,12 @@ def pem_of(certificates: Iterable[Certificate]) -> bytes:
 
 
 def authority_id(certificate: Certificate) -> str:
-    """Return the authority's ID, which stays the same when its certificate is renewed with the same key."""
+    """Return the CA's ID, which doesn't change when its certificate is renewed with the same key."""
     return key_digest(certificate.public_key())[:ID_LETTERS]
 
 
 def issuer_id(certificate: Certificate) -> str:
-    """Return the ID of the authority that a certificate names as its issuer. This does not check the signature."""
+    """Return the ID of the CA named as the certificate's issuer, without verifying the signature."""
     from cryptography.x509.oid import NameOID
 
     names = certificate.issuer.get_attributes_for_oid(NameOID.COMMON_NAME)
@@ -57,7 +57,7 @@ def issuer_id(certificate: Certificate) -> str:
 
 
 def issuer_among(certificate: Certificate, trusted: Iterable[Certificate]) -> Certificate | None:
-    """Return the authority that really signed the certificate, or None if none of them did."""
+    """Return the CA in `trusted` that actually signed the certificate, or None if none of them did."""
     from cryptography.exceptions import InvalidSignature
 
     for authority in trusted:
@@ -70,16 +70,16 @@ def issuer_among(certificate: Certificate, trusted: Iterable[Certificate]) -> Ce
 
 
 def key_digest(key: CertificatePublicKeyTypes) -> str:
-    """Return the SHA-256 digest of a public key in hex, by which the key is recognized."""
+    """Return the hex SHA-256 digest that identifies a public key."""
     from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
     return hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).hexdigest()
 
 
 def bundle_digest(bundle: bytes) -> str:
-    """Return a digest that is equal if two machines trust the same authorities in the same order.
+    """Return a digest for checking whether two machines trust the same CAs in the same order.
 
-    For a damaged bundle it is "".
+    Return "" if the bundle is corrupt.
     """
     from cryptography.hazmat.primitives.serialization import Encoding
 

@@ -1,10 +1,10 @@
-"""The credentials of a gateway or node on this machine: its key, its certificate and the authorities that it trusts.
+"""The credentials of a gateway or node on this machine: its key, its certificate and the CAs it trusts.
 
 <data folder>/certs/    mode 0700
-  NAME.key              its private key, mode 0600; it never leaves this machine
-  NAME.crt              its certificate
-  NAME.next.key         a new key, until the certificate that was requested for it arrives
-  ca.crt                the trusted authorities
+  NAME.key              the private key, mode 0600; it never leaves this machine
+  NAME.crt              the certificate
+  NAME.next.key         a new key, kept here until the certificate requested for it arrives
+  ca.crt                the trusted CA certificates
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ log = logging.getLogger(__name__)
 
 FOLDER = "certs"
 
-# A certificate is renewed when one third of its lifetime is left.
+# A certificate is renewed when one third of its lifetime remains.
 LEFT = 3
 
 
 @dataclass(frozen=True)
 class _Snapshot:
-    """Credentials that were read together. `trusted`: the authorities in the bundle."""
+    """A set of credentials that were loaded together. `trusted` lists the CAs in the bundle."""
 
     key_pem: bytes
     certificate: Certificate
@@ -48,26 +48,30 @@ class _Snapshot:
 class Credentials:
     """The credentials of one gateway or node.
 
-    The files are read again when they change, because a command or another role in this data folder may change them.
+    The files are reloaded when they change, because a command or another role that shares the data folder may modify
+    them.
     """
 
     def __init__(self, folder: Path, identity: Identity) -> None:
-        """Use the files in `folder`, which is certs/. They need not exist yet: `request` and `accept` create them."""
+        """Use the credential files in `folder`, the certs/ folder.
+
+        The files don't have to exist yet: `request` and `accept` create them.
+        """
         self.identity = identity
         self._folder = folder
         self._key = folder / f"{identity.name}.key"
         self._next_key = folder / f"{identity.name}.next.key"
         self._certificate = folder / f"{identity.name}.crt"
         self._trusted = folder / CA_FILE
-        # The files are read again when their state on the disk differs from this one.
+        # The last known state of the files. They are reloaded when their state on disk differs from this.
         self._file_state: object = None
         self._snapshot: _Snapshot | None = None
 
     @classmethod
     def open(cls, folder: Path, identity: Identity) -> Credentials | None:
-        """Return the credentials, or None if there is no certificate.
+        """Load the credentials, or return None if there is no certificate.
 
-        Raises: SettingsWrong if a file is damaged, missing or accessible to other users.
+        Raises: SettingsWrong if a file is corrupt, missing or accessible to other users.
         """
         credentials = cls(folder, identity)
         if not credentials.is_certified:
@@ -81,7 +85,7 @@ class Credentials:
 
     @property
     def tls(self) -> Tls:
-        """The current key, certificate and authorities. Cheap enough to ask for at every connection."""
+        """The current key, certificate and CA bundle. Cheap enough to read for every connection."""
         snapshot = self._current()
         return Tls(snapshot.key_pem, pem_of([snapshot.certificate]), pem_of(snapshot.trusted))
 
@@ -95,37 +99,38 @@ class Credentials:
 
     @property
     def expires_at(self) -> float:
-        """When the certificate expires, in seconds since 1970."""
+        """The certificate's expiry time, as a Unix timestamp."""
         return self._current().certificate.not_valid_after_utc.timestamp()
 
     @property
     def renew_at(self) -> float:
-        """When to renew the certificate, in seconds since 1970; 0, which is at once, if another authority signs now."""
+        """The Unix time to renew the certificate at, or 0 (immediately) if the signing CA has changed."""
         snapshot = self._current()
         if issuer_among(snapshot.certificate, snapshot.trusted[:1]) is None:
             return 0
         return self.expires_at - lifetime_s(snapshot.certificate) / LEFT
 
     def is_valid(self, now: float) -> bool:
-        """Return whether this time lies between the certificate's dates."""
+        """Return whether `now` is within the certificate's validity period."""
         return self._current().certificate.not_valid_before_utc.timestamp() <= now <= self.expires_at
 
     def is_due(self, now: float) -> bool:
-        """Return whether to renew the certificate.
+        """Return whether the certificate is due for renewal.
 
-        A gateway also replaces one that it signed while its clock was ahead. A node's own clock proves nothing.
+        A gateway also replaces a certificate that it signed while its clock was ahead. A node doesn't, because its own
+        clock says nothing about whether the certificate's dates are wrong.
         """
         is_early = now < self._current().certificate.not_valid_before_utc.timestamp()
         return self.renew_at <= now or (is_early and self.identity == THE_GATEWAY)
 
     @property
     def names(self) -> list[str]:
-        """The host names and IP addresses in the certificate, without the identity's own name."""
+        """The hostnames and IP addresses in the certificate, excluding the identity's own name."""
         return names_in(self._current().certificate)
 
     @property
     def pending(self) -> str:
-        """The digest of the key whose certificate was requested and has not arrived, or "" if there is none."""
+        """The digest of the key that is waiting for a certificate, or "" if there isn't one."""
         pem = private_files.read(self._next_key)
         cert_pem = private_files.read(self._certificate, is_secret=False)
         if pem is None or (cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem))):
@@ -133,10 +138,12 @@ class Credentials:
         return _digest_of(self._next_key, pem)
 
     def request(self) -> bytes:
-        """Return a certificate request (PEM) for a new key, after writing the key to the disk.
+        """Save a new key to disk and return a certificate signing request (PEM) for it.
 
-        Until an answer is accepted, every request has the same key. So a request that is repeated after a lost answer
-        is recognized. Raises: SettingsWrong, LocalFile.
+        Every request uses the same key until a certificate is accepted, so that a retry after a lost response can be
+        recognised.
+
+        Raises: SettingsWrong, LocalFile.
         """
         from cryptography import x509
         from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
@@ -159,10 +166,11 @@ class Credentials:
         )
 
     def accept(self, certificate: bytes, bundle: bytes) -> None:
-        """Store the certificate that answers the request.
+        """Store the certificate that was issued for the pending request.
 
-        A crash at any moment leaves the old or the new credentials whole.
-        Raises: PapersRefused if the certificate does not answer the request; SettingsWrong, LocalFile.
+        A crash at any point leaves either the old or the new credentials intact.
+
+        Raises: PapersRefused if the certificate doesn't match the request; SettingsWrong, LocalFile.
         """
         from cryptography import x509
 
@@ -181,13 +189,13 @@ class Credentials:
                 if not holds:
                     raise PapersRefused(name=self.identity.name, reason=reason)
             self._store_bundle(pem_of(trusted))
-            # From here on the pending key is in use, because readers take the key that matches the certificate.
+            # This write activates the pending key, because readers pick whichever key matches the certificate.
             private_files.write(self._certificate, certificate)
             self._install_pending_key()
         self._current()
 
     def learn(self, bundle: bytes) -> bool:
-        """Trust these authorities from now on, and return whether that changes anything.
+        """Trust the CAs in `bundle` from now on, and return whether anything changed.
 
         Raises: PapersRefused, SettingsWrong, LocalFile.
         """
@@ -203,24 +211,25 @@ class Credentials:
             return self._store_bundle(trusted)
 
     def _store_bundle(self, bundle: bytes) -> bool:
-        # On the authority's own machine, only the authority writes this file. Our copy of it may be older.
+        # On the CA's own machine, only the CA writes this file, because our copy of the bundle may be out of date.
         if (self._folder / KEY_FILE).exists() or private_files.read(self._trusted, is_secret=False) == bundle:
             return False
         private_files.write(self._trusted, bundle)
         return True
 
     def _install_pending_key(self) -> None:
-        """Put the pending key in the place of the old one, if its certificate has arrived."""
+        """Replace the old key with the pending key, if the pending key's certificate has arrived."""
         pem = private_files.read(self._next_key)
         cert_pem = private_files.read(self._certificate, is_secret=False)
         if pem is not None and cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem)):
             private_files.rename(self._next_key, self._key)
 
     def _current(self) -> _Snapshot:
-        """Return the current credentials, after reading the files again if they have changed.
+        """Return the current credentials, reloading the files if they have changed.
 
-        If the changed files are invalid, this logs one warning and keeps the previous credentials.
-        Raises: SettingsWrong if no valid ones were ever read.
+        If the changed files are invalid, log a single warning and keep the previous credentials.
+
+        Raises: SettingsWrong if valid credentials have never been loaded.
         """
         file_state = self._current_file_state()
         if self._snapshot is None:
@@ -237,7 +246,7 @@ class Credentials:
         return tuple(map(private_files.mark_of, (self._key, self._next_key, self._certificate, self._trusted)))
 
     def _read(self) -> tuple[_Snapshot, object]:
-        """Return the credentials, and the mark that the files had before they were read.
+        """Return the credentials, and the state of the files just before they were read.
 
         Raises: SettingsWrong, LocalFile.
         """
@@ -248,11 +257,11 @@ class Credentials:
             except SettingsWrong:
                 if self._current_file_state() == file_state:
                     raise
-                # Another process replaced the files in between, so that the key did not match the certificate. Read
-                # them again.
+                # Another process replaced the files while we were reading, so the key didn't match the certificate. Try
+                # again.
 
     def _read_once(self) -> _Snapshot:
-        """Read all files once. Raises: SettingsWrong, LocalFile."""
+        """Read all the files, without retrying. Raises: SettingsWrong, LocalFile."""
         private_files.check_folder(self._folder)
         cert_pem, bundle = (private_files.read(path, is_secret=False) for path in (self._certificate, self._trusted))
         if cert_pem is None or bundle is None:
@@ -263,7 +272,7 @@ class Credentials:
             trusted = authorities(bundle)
         except ValueError as error:
             raise SettingsWrong(faults=f"{self._trusted}: file is damaged: {error}") from error
-        # After a crash in `accept`, the key of the new certificate may still have its temporary name.
+        # After a crash in `accept`, the new certificate's key may still be under its temporary name.
         for key_path in (self._key, self._next_key):
             pem = private_files.read(key_path)
             if pem is not None and _fits(key_path, pem, certificate):
@@ -289,17 +298,17 @@ class Credentials:
 
 
 def lifetime_s(certificate: Certificate) -> float:
-    """Return how many seconds a certificate is valid for, counted from its issue.
+    """Return a certificate's lifetime in seconds, counted from when it was issued.
 
-    Certificates are already valid SKEW_S before their issue, because clocks differ. That time is not counted.
+    Certificates are backdated by `SKEW_S` to allow for clock skew. That period isn't included.
     """
     span_s = (certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds()
-    # `Authority.issue` backdates a very short certificate by its own lifetime instead, which doubles the span.
+    # `Authority.issue` backdates a very short-lived certificate by its own lifetime instead, which doubles the span.
     return span_s - SKEW_S if span_s > 2 * SKEW_S else span_s / 2
 
 
 def names_in(certificate: Certificate) -> list[str]:
-    """Return the host names and IP addresses in a certificate, without those that are reserved for the cluster."""
+    """Return the hostnames and IP addresses in a certificate, excluding names reserved for the cluster."""
     from cryptography import x509
 
     names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value

@@ -1,6 +1,6 @@
-"""The gateway's own certificate, and what nodes that join need to recognize the gateway.
+"""The gateway's certificate, and the details that joining nodes need to recognise the gateway.
 
-The authority on the gateway's machine signs this certificate.
+The certificate is signed by the CA on the gateway's machine.
 """
 
 from __future__ import annotations
@@ -22,21 +22,21 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-# Values of the gateway's host setting that stand for all addresses of this machine.
+# Values of the gateway's host setting that mean "all of this machine's addresses".
 EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})
 HERE = ("localhost", "127.0.0.1", "::1")
 
 
 def authority_of(config: Config) -> Authority | None:
-    """Return the authority on this machine, or None. Raises: SettingsWrong, LocalFile."""
+    """Load the CA on this machine, or return None if there isn't one. Raises: SettingsWrong, LocalFile."""
     return Authority.open(config.data_folder / FOLDER, config.tls.certificate_days)
 
 
 def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.time) -> Credentials | None:
-    """Return the gateway's credentials, or None if there are no certificates and every connection is plaintext.
+    """Return the gateway's credentials, or None if there are no certificates and connections are plaintext.
 
-    If its certificate is missing or due for renewal, a new one is issued. This happens after a crash of `certs init`,
-    or if the gateway did not run for long.
+    A new certificate is issued if the gateway's is missing or due for renewal. This happens if `certs init` crashed, or
+    if the gateway hasn't run for a long time.
 
     Raises: SettingsWrong, LocalFile.
     """
@@ -54,20 +54,20 @@ def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.t
 
 
 def certify(authority: Authority, credentials: Credentials, names: Iterable[str]) -> str:
-    """Issue a certificate for the gateway and these names, and return its serial number. Raises: InvalidField."""
+    """Issue a gateway certificate for `names` and return its serial number. Raises: InvalidField."""
     issued = authority.issue(credentials.request(), credentials.identity, names)
     credentials.accept(issued.certificate, authority.bundle)
     return issued.serial
 
 
 def default_names(config: Config) -> list[str]:
-    """Return the names for the gateway's certificate if the operator has chosen none."""
+    """Return the names to put in the gateway's certificate if the admin hasn't chosen any."""
     names = [*HERE, socket.gethostname(), *([config.gateway.host] if config.gateway.host not in EVERYWHERE else [])]
     return [name for name in dict.fromkeys(each.strip("[]").lower() for each in names) if _is_name(name)]
 
 
 def reached_at(config: Config, credentials: Credentials) -> str:
-    """Return the name or address at which other machines most probably reach the gateway."""
+    """Return the hostname or address at which other machines are most likely to reach the gateway."""
     if config.gateway.host not in EVERYWHERE:
         return config.gateway.host
     others = [name for name in credentials.names if name not in HERE and "*" not in name]
@@ -76,7 +76,7 @@ def reached_at(config: Config, credentials: Credentials) -> str:
 
 
 def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes, str]:
-    """Return the certificate (DER) by which the gateway is trusted on its main port, and a name in it.
+    """Return the certificate (DER) to trust on the gateway's main port, and the hostname to expect.
 
     Raises: SettingsWrong, LocalFile.
     """
@@ -98,9 +98,9 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
         raise LocalFile(path=path, reason=system_reason(error)) from error
     except ValueError as error:
         raise SettingsWrong(faults=f"[tls] certificate_file: {path} isn't a valid certificate") from error
-    # Trust the certificate itself, not its authority, because a public authority also signs certificates of others.
+    # Trust the certificate itself rather than its CA, because a public CA also signs other people's certificates.
     name = next(iter(dns_names(own)), config.gateway.host)
-    # A wildcard is no name to connect to, so an arbitrary label takes its place.
+    # Clients can't connect to a wildcard name, so substitute an arbitrary label.
     return own.public_bytes(Encoding.DER), name.replace("*", "join")
 
 

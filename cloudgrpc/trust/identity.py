@@ -1,4 +1,4 @@
-"""The identity in a certificate: a role and a name, which form a DNS name that ends with `.cloudgrpc`."""
+"""Certificate identities: a role and a name, encoded as a DNS name that ends with `.cloudgrpc`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 GATEWAY = "gateway"
 NODE = "node"
 
-# This domain is reserved. The names that people give a gateway must not end with it.
+# A reserved domain. User-supplied names for a gateway must not end with it.
 DOMAIN = ".cloudgrpc"
 
 _HOST = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrpc")
@@ -23,20 +23,20 @@ _HOST = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrp
 
 @dataclass(frozen=True)
 class Identity:
-    """A gateway or a node. `role`: GATEWAY or NODE."""
+    """The identity of a gateway or node. `role` is `GATEWAY` or `NODE`."""
 
     role: str
     name: str
 
     @property
     def host(self) -> str:
-        """The DNS name in the certificate of this gateway or node. Clients that connect to it expect this name."""
+        """The DNS name in this gateway's or node's certificate, which connecting clients expect."""
         return f"{self.name}.{self.role}{DOMAIN}"
 
 
 @dataclass(frozen=True)
 class PresentedCertificate:
-    """The contents of a peer's certificate, with times in seconds since 1970. `authority`: the ID of its issuer."""
+    """The contents of a peer's certificate. `authority` is the issuing CA's ID, and times are Unix timestamps."""
 
     identity: Identity
     serial: str
@@ -45,10 +45,10 @@ class PresentedCertificate:
     expires_at: int
 
 
-# These are not allowed as node IDs, because such a node would replace the files of these names.
+# Names that can't be node IDs, because the node's files would overwrite those of the CA or the gateway.
 RESERVED = frozenset({"ca", GATEWAY})
 
-# All gateways have the same identity, because they share the database and can replace each other.
+# All gateways have the same identity, because they share a database and are interchangeable.
 THE_GATEWAY = Identity(GATEWAY, "gateway")
 
 
@@ -57,7 +57,7 @@ def node_identity(node_id: str) -> Identity:
 
 
 def identity_of(certificate: Certificate) -> Identity | None:
-    """Return the identity in a certificate, or None if it has none or several."""
+    """Return the identity in a certificate, or None unless it has exactly one."""
     found = [match for name in dns_names(certificate) if (match := _HOST.fullmatch(name))]
     if len(found) != 1 or not NODE_ID.match(found[0]["name"]):
         return None
@@ -65,7 +65,7 @@ def identity_of(certificate: Certificate) -> Identity | None:
 
 
 def describe(certificate: Certificate) -> PresentedCertificate | None:
-    """Return the contents of a certificate, or None if it has no identity. This does not check its signature."""
+    """Return a certificate's contents without verifying its signature, or None if it has no identity."""
     identity = identity_of(certificate)
     if identity is None:
         return None

@@ -1,6 +1,6 @@
-"""Save the address of the gateway that the nodes on this machine have joined, and read it at every start.
+"""The address of the gateway that this machine's nodes have joined, which they read at every startup.
 
-<data folder>/certs/joined.json
+It is stored in <data folder>/certs/joined.json.
 """
 
 from __future__ import annotations
@@ -19,22 +19,22 @@ if TYPE_CHECKING:
 
 FILE = "joined.json"
 LOOPBACK = "127.0.0.1"
-# `setup` puts this variable into the service of each node that it creates on the gateway's machine.
+# An environment variable that `setup` sets in the service of each node it creates on the gateway's machine.
 IS_LOCAL = "NODE_IS_LOCAL"
 
 
 class Use(Struct, frozen=True):
-    """The use of a join code: digests of the code, and of the public key that it was used for."""
+    """A record of a used join code: the digests of the code and of the public key it was used for."""
 
     code: str
     key: str
 
 
 class JoinRecord(Struct, frozen=True):
-    """The gateway that nodes on this machine have joined.
+    """The gateway that this machine's nodes have joined.
 
-    `host`, `port`: its main port, for users. `cluster_host`, `cluster_port`: its cluster port, for nodes.
-    `uses`: by node ID, the use of the node's newest join code.
+    `host` and `port` are its main address, for users. `cluster_host` and `cluster_port` are its cluster address, for
+    nodes. `uses` maps each node ID to the record of that node's most recent join code.
     """
 
     cluster_id: str
@@ -46,9 +46,11 @@ class JoinRecord(Struct, frozen=True):
 
 
 def read_joined(folder: Path) -> JoinRecord | None:
-    """Return the record in `folder`, which is certs/, or None if no node has joined from here.
+    """Read the join record from `folder` (certs/), or return None if no node has joined from here.
 
-    A local node gets the loopback address instead of its join code's, which the router may since have taken away.
+    For a local node, the address from the join code is replaced with the loopback address, because the router may have
+    reassigned it since.
+
     Raises: SettingsWrong, LocalFile.
     """
     content = private_files.read(folder / FILE, is_secret=False)
@@ -64,7 +66,7 @@ def read_joined(folder: Path) -> JoinRecord | None:
 
 
 def rename_gateway(folder: Path, former: str, host: str) -> None:
-    """Replace a host name in the record. Raises: SettingsWrong, LocalFile."""
+    """Change the gateway's hostname in the join record. Raises: SettingsWrong, LocalFile."""
     with private_files.changing(folder):
         if joined := read_joined(folder):
             write_joined(folder, _renamed(joined, former, host))
@@ -76,5 +78,5 @@ def _renamed(joined: JoinRecord, former: str, host: str) -> JoinRecord:
 
 
 def write_joined(folder: Path, joined: JoinRecord) -> None:
-    """Save the record in `folder`, which is certs/. Raises: LocalFile."""
+    """Save the join record in `folder` (certs/). Raises: LocalFile."""
     private_files.write(folder / FILE, msgspec.json.format(msgspec.json.encode(joined)) + b"\n")

@@ -1,7 +1,7 @@
-"""Prove the possession of a certificate's key outside TLS, whose handshake refuses an expired certificate.
+"""Prove possession of a certificate's key outside TLS, because the TLS handshake rejects expired certificates.
 
-The old key signs the request for the new one. A replay gains nothing, because it yields a certificate for a key that
-only the node has.
+The node signs the certificate request for its new key with its old key. Replaying the proof is useless, because it
+produces a certificate for a key that only the node has.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ from cloudgrpc.errors import InvalidField
 from cloudgrpc.trust.ca_bundle import authorities, issuer_among
 from cloudgrpc.trust.identity import NODE, PresentedCertificate, describe
 
-# This prefix keeps a signature for another purpose from passing as a proof.
+# A prefix that prevents a signature made for another purpose from being accepted as a proof.
 CONTEXT = b"cloudgrpc rejoin\0"
 
 
 def sign(key_pem: bytes, request: bytes) -> bytes:
-    """Sign a certificate request with the key of the present certificate."""
+    """Sign a certificate request with the current certificate's key."""
     from cryptography.hazmat.primitives.asymmetric import ec
     from cryptography.hazmat.primitives.hashes import SHA256
     from cryptography.hazmat.primitives.serialization import load_pem_private_key
@@ -26,7 +26,12 @@ def sign(key_pem: bytes, request: bytes) -> bytes:
 
 
 def verify(certificate_pem: bytes, request: bytes, signature: bytes, bundle: bytes) -> PresentedCertificate:
-    """Return the node's certificate whose key has signed the request, whatever its dates. Raises: InvalidField."""
+    """Verify that a node certificate's key signed the request, and return the certificate's contents.
+
+    The certificate's validity dates are ignored.
+
+    Raises: InvalidField.
+    """
     from cryptography import x509
     from cryptography.exceptions import InvalidSignature
     from cryptography.hazmat.primitives.asymmetric import ec

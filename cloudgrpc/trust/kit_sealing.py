@@ -1,8 +1,8 @@
-"""Seal a recovery kit for a recovery code, and open it again: HPKE (RFC 9180), then HMAC.
+"""Seal and unseal a recovery kit with a recovery code, using HPKE (RFC 9180) followed by HMAC.
 
-HKDF derives an X25519 key pair and an HMAC key from the code, which is random and so needs no slow hash. The server
-keeps the public key and the HMAC key. With these it can seal each new kit, but open none. A node has neither, so it can
-neither read nor forge a kit.
+HKDF derives an X25519 key pair and an HMAC key from the code. The code is random, so it doesn't need a slow hash. The
+server stores the public key and the HMAC key, which let it seal new kits but not open them. Nodes have neither key, so
+they can't read or forge a kit.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-# X25519 would import this at its first use. `setup` then acts as the services' user, who may not read the program.
+# X25519 imports this lazily. By then `setup` runs as the service user, who may be unable to read the program files.
 from cryptography.hazmat.backends import openssl  # noqa: F401
 from cryptography.hazmat.primitives import hashes, hpke
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
@@ -29,7 +29,10 @@ KEY_BYTES = 32
 
 
 class SealingKey(msgspec.Struct, frozen=True):
-    """What the server keeps of a recovery code. `made_at` is in seconds since 1970, and grows with each new code."""
+    """The keys that the server stores for a recovery code.
+
+    `made_at` is a Unix timestamp, and increases with each new code.
+    """
 
     public_key: bytes
     hmac_key: bytes
@@ -45,7 +48,7 @@ def kit_id(files: Mapping[str, bytes], key: SealingKey) -> bytes:
 
 
 def seal(files: Mapping[str, bytes], key: SealingKey, now_us: int) -> bytes:
-    """Return the sealed kit with these files, which are given by name."""
+    """Return a sealed kit containing `files`, a mapping of names to contents."""
     header = MAGIC + LABEL.pack(key.made_at, now_us, kit_id(files, key))
     recipient = X25519PublicKey.from_public_bytes(key.public_key)
     message = header + _suite().encrypt(zlib.compress(_encoded(files)), recipient, info=header)
@@ -54,7 +57,7 @@ def seal(files: Mapping[str, bytes], key: SealingKey, now_us: int) -> bytes:
 
 
 def unseal(sealed: bytes, code: str) -> dict[str, bytes] | None:
-    """Return the kit's files by name, or None if it is damaged, forged, or sealed for another code."""
+    """Return the kit's files by name, or None if it is corrupt, forged or sealed with a different code."""
     authenticated = sealed[:-DIGEST_BYTES]
     message = authenticated[:-DIGEST_BYTES]
     if not hmac.compare_digest(hmac.digest(_hmac_key(code), message, "sha256"), authenticated[-DIGEST_BYTES:]):

@@ -1,4 +1,4 @@
-"""Read and write files that only their owner may access. They are never left half written."""
+"""Read and write files that only their owner may access. Files are never left partially written."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ LOCK = ".lock"
 
 
 def read(path: Path, *, is_secret: bool = True) -> bytes | None:
-    """Return the file's content, or None if it does not exist.
+    """Return the file's contents, or None if it doesn't exist.
 
-    Raises: SettingsWrong if another user can read a secret or owns it; LocalFile.
+    Raises: SettingsWrong if a secret is owned by or readable by another user; LocalFile.
     """
     try:
         with path.open("rb") as file:
@@ -41,9 +41,9 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
 
 
 def write(path: Path, content: bytes) -> None:
-    """Create or replace a file in an existing folder. When this returns, the file survives a power failure.
+    """Create or replace a file in an existing folder, and flush it so that it survives a power failure.
 
-    Raises: LocalFile; then the file has its old content or its new one, but never a part.
+    Raises: LocalFile, in which case the file has either its old or its new contents, never a partial write.
     """
     try:
         files.write_private(path, [content])
@@ -53,9 +53,11 @@ def write(path: Path, content: bytes) -> None:
 
 
 def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) -> None:
-    """Create a file as `write` does, but never replace one. `owner` is a user and a group to give it to.
+    """Create a file like `write` does, but never overwrite an existing one.
 
-    Raises: FileExistsError, LocalFile; then no new file is left.
+    `owner` is the user ID and group ID to assign to the file.
+
+    Raises: FileExistsError, LocalFile. In either case, no new file is left behind.
     """
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -66,7 +68,7 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
     try:
         with os.fdopen(descriptor, "wb") as file:
             if owner and sys.platform != "win32":
-                # The file system of a USB stick may have no owners.
+                # The file system on a USB stick may not support file ownership.
                 with contextlib.suppress(OSError):
                     os.fchown(descriptor, *owner)
             file.write(content)
@@ -79,7 +81,7 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
 
 
 def rename(source: Path, target: Path) -> None:
-    """Rename a file, and wait until that is on the disk. Raises: LocalFile."""
+    """Rename a file and flush the change to disk. Raises: LocalFile."""
     try:
         source.replace(target)
         flush_folder(target.parent)
@@ -88,7 +90,7 @@ def rename(source: Path, target: Path) -> None:
 
 
 def forget(path: Path) -> None:
-    """Delete a file if it exists, and wait until that is on the disk. Raises: LocalFile."""
+    """Delete a file if it exists, and flush the change to disk. Raises: LocalFile."""
     try:
         path.unlink(missing_ok=True)
         flush_folder(path.parent)
@@ -97,7 +99,7 @@ def forget(path: Path) -> None:
 
 
 def mark_of(path: Path) -> tuple[int, int, int] | None:
-    """Return a value that changes whenever the file does, or None if there is no file."""
+    """Return a value that changes whenever the file changes, or None if the file doesn't exist."""
     try:
         facts = path.stat()
     except OSError:
@@ -112,7 +114,7 @@ def make_folder(folder: Path) -> None:
     """
     try:
         if not folder.is_dir():
-            # With `parents`, mkdir gives this mode only to the last folder, so the one above is created separately.
+            # With `parents=True`, mkdir applies the mode only to the last folder, so create the parent separately.
             folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             folder.mkdir(mode=0o700, exist_ok=True)
             flush_folder(folder.parent)
@@ -122,9 +124,9 @@ def make_folder(folder: Path) -> None:
 
 
 def check_folder(folder: Path) -> None:
-    """Check that other users cannot access the folder. A missing folder is accepted.
+    """Check that other users can't access the folder. A missing folder passes the check.
 
-    Raises: SettingsWrong if they can; LocalFile.
+    Raises: SettingsWrong if other users can access it; LocalFile.
     """
     try:
         facts = folder.stat()
@@ -137,9 +139,10 @@ def check_folder(folder: Path) -> None:
 
 @contextlib.contextmanager
 def changing(folder: Path) -> Iterator[None]:
-    """Lock the folder while the block changes files in it. It is created if it is missing.
+    """Lock the folder while its files are being changed, creating the folder if necessary.
 
-    A running gateway or node and a command may want to change the files at the same time.
+    A command may try to change the files at the same time as a running gateway or node.
+
     Raises: SettingsWrong, LocalFile.
     """
     make_folder(folder)
@@ -152,14 +155,14 @@ def changing(folder: Path) -> Iterator[None]:
 
 
 def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
-    """Raise SettingsWrong if another user owns the path, or if group or others have any access to it.
+    """Raise SettingsWrong if the path is owned by another user, or has any group or other permissions.
 
-    `open_words` is the message for the second case.
+    `open_words` is the error message for the second case.
     """
-    # Windows has no modes. There, a file is as private as its folder.
+    # Windows doesn't have file modes. A file there is as private as its folder.
     if sys.platform == "win32":
         return
-    # Root may own the file, because root can read and write everything anyway.
+    # Allow files owned by root, which can read and write everything anyway.
     if facts.st_uid not in {os.geteuid(), 0}:
         raise SettingsWrong(
             faults=f"{path}: owned by another user; run this command as that user, or run: chown {os.geteuid()} {path}"

@@ -1,7 +1,7 @@
-"""Define the file of a sealed recovery kit, as far as a node can read it. `kit_sealing.py` has its cryptography.
+"""The parts of the sealed recovery kit format that a node can read. See `kit_sealing.py` for the cryptography.
 
-A sealed kit is: MAGIC, the label, the ciphertext, the HMAC of these, and the SHA-256 of all that. By the last, a node
-notices a damaged file without any key.
+A sealed kit consists of `MAGIC`, the label, the ciphertext, an HMAC of those three, and a SHA-256 digest of everything
+before it. The final digest lets a node detect a corrupt file without a key.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from pathlib import Path
 
-# The file has this name in each node's folder.
+# The name of the file in each node's folder.
 NAME = "recovery.sealed"
 
 MAGIC = b"CloudGrpc sealed kit 1\n"
@@ -21,12 +21,12 @@ KIT_ID_BYTES = 8
 LABEL = struct.Struct(f">qq{KIT_ID_BYTES}s")
 DIGEST_BYTES = 32
 
-# A real kit has a few kilobytes.
+# A real kit is only a few kilobytes.
 MAX_BYTES = 4 << 20
 
 
 class Label(NamedTuple):
-    """The readable part of a sealed kit. Kits with the same files and the same code have the same `kit_id`."""
+    """The unencrypted part of a sealed kit. Kits with the same files and recovery code have the same `kit_id`."""
 
     code_made_at: int
     sealed_at_us: int
@@ -34,7 +34,7 @@ class Label(NamedTuple):
 
 
 def label_of(sealed: bytes) -> Label | None:
-    """Return the label, or None for a damaged file. Only `unseal` shows whether the label is authentic."""
+    """Return the label, or None if the file is corrupt. Only `unseal` verifies that the label is authentic."""
     if not sealed.startswith(MAGIC) or len(sealed) < len(MAGIC) + LABEL.size + 2 * DIGEST_BYTES:
         return None
     if hashlib.sha256(sealed[:-DIGEST_BYTES]).digest() != sealed[-DIGEST_BYTES:]:
@@ -43,6 +43,6 @@ def label_of(sealed: bytes) -> Label | None:
 
 
 def read(path: Path) -> bytes:
-    """Return as much of a file as a sealed kit can have. Raises: OSError."""
+    """Read a file, up to the maximum size of a sealed kit. Raises: OSError."""
     with path.open("rb") as file:
         return file.read(MAX_BYTES)

@@ -1,8 +1,8 @@
-"""Keep the key with which the server seals its kit for the recovery code. The code itself is stored nowhere.
+"""Store the key that the server uses to seal its recovery kit. The recovery code itself is never stored.
 
 <data folder>/secrets/
-  recovery.json       the key of the code that the operator has confirmed
-  recovery.new.json   the key of a code that she has got, but not confirmed yet
+  recovery.json       the key for the code that the admin has confirmed
+  recovery.new.json   the key for a code that the admin has been given but hasn't confirmed yet
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ UNCONFIRMED = "recovery.new.json"
 
 
 class SealingKeys:
-    """The keys in a folder of secrets. Each method raises SettingsWrong or LocalFile if it cannot use their files."""
+    """The sealing keys in a secrets folder.
+
+    Every method raises SettingsWrong or LocalFile if the key files can't be used.
+    """
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -35,11 +38,11 @@ class SealingKeys:
         return self._read(CONFIRMED)
 
     def in_use(self) -> SealingKey | None:
-        """Return the key for new kits. A confirmed code stays in use until its successor is confirmed too."""
+        """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
         return self.confirmed() or self._read(UNCONFIRMED)
 
     def new_code(self) -> str:
-        """Create a code, which replaces an unconfirmed one."""
+        """Create a new recovery code, replacing any unconfirmed code."""
         code = recovery_code.new(secrets.choice)
         with private_files.changing(self._folder):
             earlier = self.in_use()
@@ -48,7 +51,7 @@ class SealingKeys:
         return code
 
     def confirm(self, code: str) -> None:
-        """Confirm the new code, or check the confirmed one. Raises: RecoveryCodeWrong for any other."""
+        """Confirm the new code, or verify the confirmed code. Raises: RecoveryCodeWrong for any other code."""
         with private_files.changing(self._folder):
             if self._is_key_of(UNCONFIRMED, code):
                 private_files.rename(self._folder / UNCONFIRMED, self._folder / CONFIRMED)
@@ -56,7 +59,7 @@ class SealingKeys:
                 raise RecoveryCodeWrong
 
     def restore(self, content: bytes) -> None:
-        """Take the key from a kit, unless this folder has that of a newer code."""
+        """Restore the sealing key from a kit, unless this folder already has the key for a newer code."""
         restored = _decoded(content)
         with private_files.changing(self._folder):
             present = self.confirmed()
@@ -72,7 +75,10 @@ class SealingKeys:
 
 
 def _decoded(content: bytes) -> SealingKey | None:
-    """Return None for a missing or damaged key. The drive then asks for a new code."""
+    """Decode a sealing key, or return None if it is missing or corrupt.
+
+    In that case, the server asks for a new recovery code.
+    """
     try:
         return msgspec.json.decode(content, type=SealingKey)
     except ValueError:

@@ -1,4 +1,7 @@
-"""List the secrets of this machine, and rotate them while gateway and nodes run. These read changed files again."""
+"""List this machine's secrets, and rotate them while the gateway and nodes are running.
+
+Running processes reload the files when they change.
+"""
 
 from __future__ import annotations
 
@@ -29,17 +32,18 @@ if TYPE_CHECKING:
 
 ROTATED: dict[str, Key] = {NAMES[key]: key for key in (CLUSTER, MASTER)}
 
-# This long after a change, every process has read it, and all calls with the old secret are over.
+# The time it takes for every process to pick up a change, and for all requests that use the old secret to finish.
 SETTLED_S = 2.0
 
 
 @dataclass(frozen=True)
 class SecretStatus:
-    """The state of one secret on this machine, without the secret itself.
+    """The status of a secret on this machine. It doesn't include the secret itself.
 
-    `fingerprints`: first that of the secret in use, then those of the others that are accepted; empty if none exists
-    yet.
-    `changed_at`: when its file changed, in seconds since 1970; None if it is in no file.
+    `fingerprints`: the fingerprint of the active secret, followed by those of the other accepted secrets. Empty if the
+    secret doesn't exist yet.
+
+    `changed_at`: the file's modification time as a Unix timestamp, or None if the secret isn't stored in a file.
     """
 
     name: str
@@ -49,9 +53,9 @@ class SecretStatus:
 
 
 def kept(config: Config) -> list[SecretStatus]:
-    """Return the state of all secrets, without creating any.
+    """Return the status of every secret, without creating any.
 
-    Raises: SettingsWrong if one is damaged or accessible to other users; LocalFile.
+    Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.
     """
     found = []
     for key, name in NAMES.items():
@@ -66,29 +70,30 @@ def kept(config: Config) -> list[SecretStatus]:
 
 
 class SecretFile:
-    """The file of a secret that can be rotated. `name`: one of ROTATED."""
+    """The file that stores a rotatable secret. `name` is a key of `ROTATED`."""
 
     def __init__(self, config: Config, name: str) -> None:
-        """Find the secret's file. Raises: SecretsConfigured if the settings contain the secret itself."""
+        """Locate the secret's file. Raises: SecretsConfigured if the secret is set directly in the settings."""
         self.name = name
         self._key = ROTATED[name]
         path = file_of(config, self._key)
         if path is None:
             section, key = self._key
             raise SecretsConfigured(name=name, section=f"[{section}]", key=key)
-        # The path is resolved, so that a change replaces the file that a link points to, and not the link.
+        # Resolve symlinks, so that a change replaces the link's target rather than the link itself.
         self.path: Path = path.resolve()
         self._folder = folder_of(config)
 
     def fingerprints(self) -> list[str]:
-        """Return the fingerprint of the secret in use, then those of the others. Raises: SettingsWrong, LocalFile."""
+        """Return the fingerprints of all the secrets, active one first. Raises: SettingsWrong, LocalFile."""
         return [self._print(line) for line in self._lines()]
 
     def add(self, line: str = "") -> tuple[str, bool]:
-        """Accept a further secret. It is in use immediately only if it is the first one.
+        """Add an accepted secret, and return its fingerprint and whether it was new.
 
-        `line`: the secret; "" creates one. Return its fingerprint and whether it was new. Raises: SettingsWrong,
-        LocalFile.
+        `line` is the secret, or "" to generate one. It only becomes active immediately if it is the first secret.
+
+        Raises: SettingsWrong, LocalFile.
         """
         line = line or self._fresh()
         added = self._print(line)
@@ -100,13 +105,13 @@ class SecretFile:
         return added, True
 
     def use(self, fingerprint: str) -> bool:
-        """Use this secret from now on, and return whether that changed anything.
+        """Make this the active secret, and return whether anything changed.
 
         Raises: SecretUnknown, SettingsWrong, LocalFile.
         """
         with private_files.changing(self._folder):
             lines = self._lines()
-            # This is the index of the secret's line. The line at index 0 is in use already.
+            # The secret at index 0 is already the active one.
             place = rotation.place_of(self.fingerprints(), fingerprint)
             if place:
                 self._write(rotation.made_first(lines, place))
@@ -115,14 +120,14 @@ class SecretFile:
     def remove(self, fingerprint: str) -> None:
         """Stop accepting this secret.
 
-        Raises: SecretUnknown, SecretInUse for the one in use, SettingsWrong, LocalFile.
+        Raises: SecretUnknown, SecretInUse if it is the active secret, SettingsWrong, LocalFile.
         """
         with private_files.changing(self._folder):
             prints = self.fingerprints()
             self._write(rotation.without(self._lines(), rotation.place_of(prints, fingerprint), prints))
 
     def unsettled_s(self) -> float:
-        """Return how many seconds it takes until all processes on this machine use the last change."""
+        """Return the seconds left until every process on this machine has picked up the latest change."""
         return max(0.0, min(SETTLED_S, self.path.stat().st_mtime + SETTLED_S - time.time()))
 
     def _lines(self) -> Lines:

@@ -1,13 +1,13 @@
-"""The secrets of this machine, from the settings or from the data folder, where missing ones are created.
+"""Load this machine's secrets from the settings or the data folder. Missing secrets are created in the data folder.
 
 <data folder>/secrets/    mode 0700; each file 0600
-  cluster.key             by which gateway and nodes recognize each other
-  master.key              encrypts the keys of accounts: without it no stored file can be read
-  digest.key              for the digests of sign-in codes and session tokens
-  admin.key               by which operators are recognized
+  cluster.key             authenticates the gateway and the nodes to each other
+  master.key              encrypts the account keys; without it, no stored file can be read
+  digest.key              used to hash sign-in codes and session tokens
+  admin.key               authenticates admins
   backed-up.json          what the last backup of these files contained (see secrets_backup.py)
 
-The first two files may have several lines. The first line is in use, and the others are accepted, too (see
+The first two files may have several lines. The first line is the active secret, and the others are also accepted (see
 core/encryption/rotation.py).
 """
 
@@ -41,9 +41,9 @@ NO_KEYS = MasterKeys({}, "")
 
 
 class Secret:
-    """A secret that two sides share. `current` is presented to the other side, and all of `accepted` are valid.
+    """A shared secret. `current` is the value sent to the other side, and every value in `accepted` is valid.
 
-    Both follow changes of the file.
+    Both are updated when the file changes.
     """
 
     def __init__(self, lines: WatchedFile[Lines]) -> None:
@@ -67,7 +67,10 @@ def folder_of(config: Config) -> Path:
 
 
 def file_of(config: Config, section_key: Key) -> Path | None:
-    """Return the file of a secret, which may not exist yet, or None if the settings contain the secret itself."""
+    """Return the path of a secret's file, or None if the secret is set directly in the settings.
+
+    The file may not exist yet.
+    """
     section, key = section_key
     settings = getattr(config, section)
     if named := getattr(settings, f"{key}_file", ""):
@@ -76,21 +79,21 @@ def file_of(config: Config, section_key: Key) -> Path | None:
 
 
 def secret_place(config: Config, section_key: Key) -> str:
-    """Return where a secret is kept, for messages."""
+    """Describe where a secret is stored, for use in messages."""
     path = file_of(config, section_key)
     return f"in {path}" if path else "as configured in [{}] {}".format(*section_key)
 
 
 def shared_secret(config: Config, section_key: Key) -> str:
-    """Return a secret from the settings or the data folder. It is created if there is none.
+    """Return a secret from the settings or the data folder, creating it if necessary.
 
-    Raises: SettingsWrong if the file is damaged or accessible to other users; LocalFile.
+    Raises: SettingsWrong if the file is corrupt or accessible to other users; LocalFile.
     """
     return rotation.secret_lines(_text(config, section_key, new_secret), secret_place(config, section_key))[0]
 
 
 def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) -> Secret:
-    """Return the cluster secret from the settings or the data folder. It is created if there is none.
+    """Return the cluster secret from the settings or the data folder, creating it if necessary.
 
     Raises: SettingsWrong, LocalFile.
     """
@@ -104,42 +107,44 @@ def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) 
 
 
 def master_keys(config: Config) -> MasterKeys:
-    """Return the master keys from the settings or the data folder. One is created if there is none.
+    """Return the master keys from the settings or the data folder, creating a key if there are none.
 
-    If encryption at rest is off, none is created, and the result may be empty. Raises: SettingsWrong, LocalFile.
+    If encryption at rest is off, no key is created and the result may be empty.
+
+    Raises: SettingsWrong, LocalFile.
     """
     return watched_master_keys(config).value
 
 
 def watched_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
-    """Return the master keys as `master_keys` does, but follow changes of the file."""
+    """Return the master keys like `master_keys` does, but reload them when the file changes."""
     path = file_of(config, MASTER)
     place = secret_place(config, MASTER)
 
     def read(make: Callable[[], str] | None = None) -> MasterKeys:
-        # A key that existed at the start must not disappear, because stored data may be encrypted with it.
+        # A key that existed at startup must not disappear, because stored data may be encrypted with it.
         if may_lack and path and not path.exists():
             return NO_KEYS
         lines = rotation.lines_of(_text(config, MASTER, make))
         return rotation.master_keys("\n".join([*lines, *config.encryption.old_master_keys]), place)
 
-    # `read` looks at `may_lack`. At the first read, the key may be absent only if encryption at rest is off. At later
-    # reads, it may be absent only if it was absent then.
+    # `read` uses `may_lack`. On the first read, the key may only be missing if encryption at rest is off. After that,
+    # it may only be missing if it was missing on the first read.
     may_lack = not config.encryption.at_rest
     may_lack = read(new_master_key) is NO_KEYS
     return WatchedFile(path, read, clock)
 
 
 def is_generated(config: Config, section_key: Key) -> bool:
-    """Return whether a secret is in the data folder, where operators may not know of it."""
+    """Return whether a secret is stored in the data folder, where admins may not be aware of it."""
     path = file_of(config, section_key)
     return path is not None and path.parent == folder_of(config)
 
 
 def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> str:
-    """Return a secret's text from the settings or its file.
+    """Return a secret's text from the settings or from its file.
 
-    `make` creates the text of a missing file in the data folder.
+    If the file belongs in the data folder and is missing, `make` generates its contents.
     """
     path = file_of(config, section_key)
     if path is None:
@@ -153,15 +158,15 @@ def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> s
     if content is None:
         raise LocalFile(path=path, reason="no longer exists")
     try:
-        # The digest key keeps a byte-order mark, because existing sessions were digested with it.
+        # Keep any byte-order mark in the digest key, because existing sessions were hashed with it included.
         return text_files.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
     except ValueError:
-        # The caller reports an empty text as a damaged secret.
+        # The caller reports an empty string as a corrupt secret.
         return ""
 
 
 def _create(path: Path, make: Callable[[], str]) -> None:
-    """Create a secret's file. If two processes find none, the first one creates it, and both read that file."""
+    """Create a secret's file. If two processes race, the first creates the file and both read it."""
     with private_files.changing(path.parent):
         if private_files.read(path) is None:
             private_files.write(path, f"{make()}\n".encode())

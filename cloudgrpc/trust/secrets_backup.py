@@ -1,16 +1,19 @@
-"""Save the secrets and keys of this data folder in one file, the recovery kit, and restore them from it.
+"""Back up the data folder's secrets and keys to a single file, the recovery kit, and restore them from it.
 
-A tar of
-    README                        an explanation for whoever finds the file
-    manifest.json                 the digests of the other files, which show that the backup is complete
+The kit is a tar archive that contains:
+
+    README                        an explanation for anyone who finds the file
+    manifest.json                 digests of the other files, to verify that the backup is complete
     secrets/*.key                 as in the data folder
-    secrets/recovery.json         if there is a recovery code: see sealing_keys.py
-    certs/ca.crt, certs/ca.key    if there is an authority
-    config.toml, .env             the settings, if there are such files; only `setup --recover` applies them
+    secrets/recovery.json         if there is a recovery code (see sealing_keys.py)
+    certs/ca.crt, certs/ca.key    if there is a CA
+    config.toml, .env             the settings files, if they exist; only `setup --recover` applies them
 
-<data folder>/secrets/backed-up.json     when the last backup was made, where, and of which secrets
-<data folder>/secrets/delivered.json     which secrets a node holds in its sealed kit, and for which code
-<data folder>/restored-settings/         the settings of a kit that was restored by hand
+Related files:
+
+    <data folder>/secrets/backed-up.json    when and where the last backup was saved, and which secrets it has
+    <data folder>/secrets/delivered.json    which secrets a node has in its sealed kit, and for which code
+    <data folder>/restored-settings/        the settings from a kit that was restored manually
 """
 
 from __future__ import annotations
@@ -49,10 +52,10 @@ SEALING_KEY = f"secrets/{CONFIRMED}"
 SETTINGS = ["config.toml", ".env"]
 RESTORED_SETTINGS = "restored-settings"
 
-# `setup` leaves this file beside the data folder, for scripts and for a move. It never counts as saved.
+# The kit that `setup` leaves next to the data folder, for scripts and server moves. It never counts as a saved backup.
 KIT = "recovery.kit"
 
-# Each file in a backup may have at most this size.
+# The maximum size of each file in a backup.
 MAX_BYTES = 1 << 20
 
 ABOUT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
@@ -64,7 +67,7 @@ Bring them back, into a data folder that has none yet:   cloudgrpc secrets resto
 
 
 class Saved(msgspec.Struct, frozen=True):
-    """The last backup. `made_at`: in seconds since 1970. `fingerprints`: of all secrets in it."""
+    """A record of the last backup. `made_at` is a Unix timestamp, and `fingerprints` covers every secret in it."""
 
     made_at: int
     file: str
@@ -72,14 +75,14 @@ class Saved(msgspec.Struct, frozen=True):
 
 
 class Delivered(msgspec.Struct, frozen=True):
-    """The sealed kit that a node has last confirmed."""
+    """A record of the last sealed kit that a node acknowledged."""
 
     code_made_at: int
     fingerprints: list[str]
 
 
 class Kit(msgspec.Struct, frozen=True):
-    """The files of a kit by name, and the fingerprints of its secrets."""
+    """A recovery kit's files, keyed by name, and the fingerprints of its secrets."""
 
     files: dict[str, bytes]
     fingerprints: list[str]
@@ -89,7 +92,10 @@ NEVER = Saved(0, "", [])
 
 
 def back_up(config: Config, path: Path, config_file: Path | None = None) -> list[str]:
-    """Write all secrets to a new file, and return the names of the files in it. Raises: NameTaken; as `collect`."""
+    """Write all secrets to a new kit file, and return the names of the files it contains.
+
+    Raises: NameTaken, and anything that `collect` raises.
+    """
     kit = collect(config, config_file)
     write_new(path, archive_of(kit.files))
     record_backup(config, path, kit.fingerprints)
@@ -97,9 +103,12 @@ def back_up(config: Config, path: Path, config_file: Path | None = None) -> list
 
 
 def collect(config: Config, config_file: Path | None = None, key: SealingKey | None = None) -> Kit:
-    """Return the current kit. It includes `key`, or else that of the confirmed code, so that a recovery keeps the code.
+    """Build a recovery kit from the current secrets and settings.
 
-    Raises: SettingsWrong if a secret is damaged or accessible to other users; LocalFile.
+    The kit includes `key`, which defaults to the confirmed recovery code's key, so that the code still works after a
+    recovery.
+
+    Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.
     """
     fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
     files = _secret_files(config)
@@ -119,7 +128,7 @@ def collect(config: Config, config_file: Path | None = None, key: SealingKey | N
 
 
 def _secret_files(config: Config) -> dict[str, bytes]:
-    """Return the contents of the secrets that exist, by their names in a backup."""
+    """Return the contents of the existing secret files, keyed by their names in a backup."""
     files = {}
     for name in SECRETS:
         content = private_files.read(config.data_folder / name)
@@ -129,7 +138,7 @@ def _secret_files(config: Config) -> dict[str, bytes]:
 
 
 def _settings_files(config_file: Path | None) -> dict[str, bytes]:
-    """Return the contents of the settings files that exist and are not empty, by their names in a backup."""
+    """Return the contents of the existing, non-empty settings files, keyed by their names in a backup."""
     config_name, env_name = SETTINGS
     paths = {
         config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or config_name),
@@ -144,7 +153,9 @@ def _settings_files(config_file: Path | None) -> dict[str, bytes]:
 
 
 def restore(config: Config, kit: dict[str, bytes], path: Path) -> list[str]:
-    """Restore the kit from `path` into folders that contain no other secrets, and return the names of its files.
+    """Restore the kit that was read from `path`, and return the names of the restored files.
+
+    The target folders must not contain any other secrets.
 
     Raises: SecretsThere, SettingsWrong, LocalFile.
     """
@@ -169,9 +180,12 @@ def restore(config: Config, kit: dict[str, bytes], path: Path) -> list[str]:
 
 
 def unpack_settings(config: Config, kit: dict[str, bytes]) -> list[Path]:
-    """Write the kit's settings where they have no effect, and return their paths. Raises: SettingsWrong, LocalFile.
+    """Write the kit's settings files to a folder where they have no effect, and return their paths.
 
-    They may be the last copy, because the next gateway replaces the sealed kits. They may also name a lost database.
+    They may be the only remaining copy, because the next gateway will replace the sealed kits. They aren't applied,
+    because they may refer to a database that has been lost.
+
+    Raises: SettingsWrong, LocalFile.
     """
     folder = config.data_folder / RESTORED_SETTINGS
     paths = [folder / name for name in SETTINGS if name in kit]
@@ -182,7 +196,7 @@ def unpack_settings(config: Config, kit: dict[str, bytes]) -> list[Path]:
 
 
 def read(path: Path) -> dict[str, bytes]:
-    """Return the files in a backup by name, after checking their digests. Raises: SecretsBackupWrong, LocalFile."""
+    """Verify a backup's digests and return its files, keyed by name. Raises: SecretsBackupWrong, LocalFile."""
     try:
         with tarfile.open(path, "r:") as tar:
             found = {member.name: _content(tar, member) for member in tar.getmembers()}
@@ -198,18 +212,24 @@ def read(path: Path) -> dict[str, bytes]:
 
 
 def last(config: Config) -> Saved:
-    """Return the last backup; NEVER if there was none or its record is damaged. Raises: SettingsWrong, LocalFile."""
+    """Return the record of the last backup, or `NEVER` if there wasn't one or the record is corrupt.
+
+    Raises: SettingsWrong, LocalFile.
+    """
     content = private_files.read(folder_of(config) / MARKER, is_secret=False)
     try:
         saved = msgspec.json.decode(content, type=Saved) if content else NEVER
     except ValueError:
         return NEVER
-    # Earlier releases recorded the kit of `setup`, although nobody may have copied it.
+    # Earlier releases recorded the kit from `setup` as a backup, even though it may never have been copied anywhere.
     return NEVER if _is_of_setup(config, Path(saved.file)) else saved
 
 
 def sealed_fingerprints(config: Config) -> set[str]:
-    """Return the secrets that the confirmed code opens on a node. Raises: SettingsWrong, LocalFile."""
+    """Return the fingerprints of the secrets that the confirmed code can recover from a node.
+
+    Raises: SettingsWrong, LocalFile.
+    """
     key = SealingKeys(folder_of(config)).confirmed()
     content = private_files.read(folder_of(config) / DELIVERED, is_secret=False)
     try:
@@ -220,22 +240,22 @@ def sealed_fingerprints(config: Config) -> set[str]:
 
 
 def saved_fingerprints(config: Config) -> set[str]:
-    """Return the secrets that the operator can get back, by her code or her kit file."""
+    """Return the fingerprints of the secrets that the admin can recover with their code or kit file."""
     return sealed_fingerprints(config) | set(last(config).fingerprints)
 
 
 def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callable[[], bool]:
-    """Return a function that tells whether the loss of this machine would lose a master key.
+    """Return a function that checks whether losing this machine would mean losing a master key.
 
-    That is so if the key was created here and is not saved. `ids`: returns the keys in use.
+    That is the case if the key was generated here and hasn't been backed up. `ids` returns the IDs of the keys in use.
     """
-    # Each record is replaced by a rename, which changes the folder.
+    # Watching the folder is enough: each record is replaced with a rename, which modifies the folder.
     saved = WatchedFile(folder_of(config), lambda: saved_fingerprints(config))
     return lambda: is_generated(config, MASTER) and not set(ids()) <= saved.value
 
 
 def record_backup(config: Config, path: Path, fingerprints: list[str]) -> None:
-    """Note that the operator has these secrets in a kit file."""
+    """Record that the admin has saved these secrets in a kit file."""
     if not _is_of_setup(config, path):
         _record(config, MARKER, Saved(int(time.time()), str(path.absolute()), fingerprints))
 
@@ -249,7 +269,7 @@ def _is_of_setup(config: Config, path: Path) -> bool:
 
 
 def _files_in(folder: Path) -> list[Path]:
-    """Return the files in a folder that a backup may contain."""
+    """Return the files in `folder` that a backup can contain."""
     return [path for path in sorted(folder.glob("*")) if f"{folder.name}/{path.name}" in {*SECRETS, *AUTHORITY}]
 
 
@@ -263,7 +283,7 @@ def _record(config: Config, name: str, record: Saved | Delivered) -> None:
 
 
 def archive_of(files: dict[str, bytes]) -> bytes:
-    """Return the content of a kit file with these files."""
+    """Return the contents of a kit archive that contains `files`."""
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
     return _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files})
 
@@ -281,7 +301,7 @@ def _packed(files: dict[str, bytes]) -> bytes:
 
 
 def _content(tar: tarfile.TarFile, member: tarfile.TarInfo) -> bytes:
-    """Return the content of a file in the tar. Raises: ValueError for a file that no backup contains."""
+    """Read a file from the archive. Raises: ValueError if it isn't a regular file or is too large."""
     file = tar.extractfile(member) if member.isreg() and member.size <= MAX_BYTES else None
     if file is None:
         raise ValueError(member.name)
@@ -289,7 +309,7 @@ def _content(tar: tarfile.TarFile, member: tarfile.TarInfo) -> bytes:
 
 
 def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) -> None:
-    """Write a new file. Raises: NameTaken, LocalFile; then no new file is left."""
+    """Write a new file. Raises: NameTaken, LocalFile. In either case, no new file is left behind."""
     try:
         private_files.write_new(path, content, owner)
     except FileExistsError as error:

@@ -1,4 +1,4 @@
-"""Keep a value that is read from a file, and read it again when the file changes, without a restart."""
+"""Cache a value that is read from a file, and reload it without a restart when the file changes."""
 
 from __future__ import annotations
 
@@ -16,24 +16,29 @@ log = logging.getLogger(__name__)
 
 Value = TypeVar("Value")
 
-# Two checks of the file are at least this far apart. `secret_files.SETTLED_S` relies on this value.
+# The minimum interval between checks of the file. `secret_files.SETTLED_S` depends on this value.
 LOOK_S = 0.5
 
 
 class WatchedFile(Generic[Value]):
-    """The value that `read` returns for a file. `path`: None if the value cannot change.
+    """A cached result of `read` that is refreshed when a file changes. `path` is None if the value can't change.
 
-    The file is checked only when somebody asks for the value, so nothing runs in the background.
+    The file is only checked when the value is accessed, so nothing runs in the background.
     """
 
     def __init__(
         self, path: Path | None, read: Callable[[], Value], clock: Callable[[], float] = time.monotonic
     ) -> None:
-        """Read the value. Raises: what `read` raises. If `read` fails later, the last value stays in use."""
+        """Read the initial value.
+
+        If `read` fails on a later reload, the previous value is kept.
+
+        Raises: anything that `read` raises.
+        """
         self._path = path
         self._read = read
         self._clock = clock
-        # The state is noted before the read, so that a change in between is noticed.
+        # Record the file's state before reading it, so that a change between the two steps isn't missed.
         self._seen = self._file_state()
         self._value = read()
         self._check_at = clock() + LOOK_S
@@ -60,7 +65,7 @@ class WatchedFile(Generic[Value]):
             log.info("reloaded %s because it changed", self._path)
 
     def _file_state(self) -> tuple[int, int] | None:
-        """Return what differs after every change of the file or its mode: the time of change, and the file's inode."""
+        """Return the file's ctime and inode, which together detect any change to the file or its mode."""
         try:
             facts = self._path.stat() if self._path is not None else None
         except OSError:

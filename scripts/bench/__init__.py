@@ -1,1 +1,1 @@
-"""The benchmarks. `scripts/bench.py` starts them."""
+"""The benchmarks. Run them with `scripts/bench.py`."""

@@ -1,7 +1,8 @@
-"""Measure what a customer's usual calls cost the database in a drive ten times as large, on both engines.
+"""Measure the database cost of a customer's typical requests as the data grows tenfold, on both engines.
 
-The drive grows twice: by the files of another customer, and then by the customer's own. They exist only as generated
-rows. A time is that of the call's transaction, without gRPC, which would add the same to each and hide a growth.
+The data grows in two steps: first with another customer's files, then with the customer's own. The files exist only as
+generated rows. Each timing covers just the request's transaction, because gRPC would add a constant overhead that hides
+any growth.
 """
 
 from __future__ import annotations
@@ -29,14 +30,18 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.accounts.accounts import Caller
 
-# The values are the milliseconds of each call.
+# Milliseconds per request, keyed by request name.
 Figures = dict[str, float]
 
 PAGE = 50
 
 
 def measure(disk: Path, files: int, repeats: int) -> dict[str, list[Figures]]:
-    """Return each engine's times with a tenth of `files`, with `files` of another customer, and with as many own."""
+    """Return each engine's timings at three sizes.
+
+    The customer starts with a tenth of `files`. Another customer then adds `files` files, and finally the first
+    customer's own files grow to `files`.
+    """
     with ExitStack() as cleanup:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
         cleanup.callback(server.stop)

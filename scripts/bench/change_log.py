@@ -1,4 +1,4 @@
-"""Measure what the change log adds to a save, what it sends in a day, and how long a large drive's recovery takes."""
+"""Measure the change log's overhead per save, its daily traffic, and the recovery time of a large server."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ TURNS = 20
 HOUR_S = 3600
 LONGEST_STEP_S = 2 * HOUR_S
 
-# One client saves as fast as it can.
+# Raised rate limits, so that a single client can save as fast as possible.
 UNTHROTTLED: dict[str, Any] = {"limits_calls_per_second": 1_000_000, "limits_peer_calls_per_second": 1_000_000}
 
 
@@ -51,7 +51,10 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
 
 
 def saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterator[Figure]:
-    """Let two drives, with and without the log, take turns at small saves, so that both meet the same machine."""
+    """Time small saves on two clusters, one with the change log and one without.
+
+    The clusters take turns, so that both run under the same machine conditions.
+    """
     say(f"saving on {folder.name} …")
     with ExitStack() as closing_all:
 
@@ -80,7 +83,10 @@ def saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterat
 
 
 def day(folder: Path, hours: int, saves_an_hour: int) -> Iterator[Figure]:
-    """Count a node's bytes on a moved clock. Each file gets a segment of its own, which is the worst case."""
+    """Count the bytes a node receives in a simulated day.
+
+    Each file gets its own log segment, which is the worst case.
+    """
     say("living through two days …")
     with closing(Cluster(folder, 2, movable=True, production=True)) as cluster:
         user = cluster.start().enroll("person@example.org")
@@ -101,11 +107,11 @@ def day(folder: Path, hours: int, saves_an_hour: int) -> Iterator[Figure]:
 
 
 def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
-    """Lose a server on SQLite that has generated files in its backup, and real ones in its log."""
+    """Time the recovery of a SQLite server with generated files in its backup and real ones in its log."""
     settings = scale.UPKEEP | UNTHROTTLED
     with closing(Cluster(folder, 2, quick=False, as_deployed=True, capacity_gb=100_000, **settings)) as cluster:
         user = cluster.start().enroll("person@example.org")
-        # The generated keys don't unwrap. They would count as damaged in an account that has a key of its own.
+        # The generated keys can't be unwrapped, so they would count as damaged in an account that has its own key.
         archive = cluster.enroll("archive@example.org")
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         cluster.stop_gateway()
@@ -139,7 +145,7 @@ def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
 
 
 def _save(user: User, count: int) -> float:
-    """Store small files one after the other, and return the seconds that this took."""
+    """Upload small files one at a time and return the elapsed seconds."""
     began_s = time.monotonic()
     for _ in range(count):
         user.upload(os.urandom(8).hex(), os.urandom(SAVE_BYTES))
@@ -152,7 +158,7 @@ def _await_log(cluster: Cluster) -> None:
 
 
 def _cpu_s(cluster: Cluster) -> float:
-    """Return the CPU time so far of the gateway, its open connections to PostgreSQL, and the nodes."""
+    """Return the total CPU time of the gateway, its open PostgreSQL connections and the nodes."""
     pids = [program.pid for program in cluster.programs.values()]
     if cluster.database:
         pids += [pid for (pid,) in cluster.rows(f"{scale.SERVING} AND application_name <> ''")]

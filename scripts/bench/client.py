@@ -1,12 +1,13 @@
-"""Transfer files as one client of the benchmark, with the product's own client library.
+"""A benchmark client that transfers files using the product's own client library.
 
     client.py upload ADDRESS TOKEN PATH
     client.py download ADDRESS TOKEN FILE_ID          verifies the file and writes it to /dev/null
-    client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
+    client.py upload-http ADDRESS TOKEN PORT PATH     uses tus on the [web] port, like the web app
     client.py download-http ADDRESS TOKEN PORT FILE_ID
-    client.py upload-dav ADDRESS TOKEN PORT KEY PATH  by WebDAV; download-dav takes the same arguments
+    client.py upload-dav ADDRESS TOKEN PORT KEY PATH  uses WebDAV; download-dav takes the same arguments
 
-The process prints "ready" when everything is imported, starts at the first line on stdin, and prints one line of JSON.
+The process prints "ready" once its imports are done, starts when it reads a line from stdin, and prints its result as
+one line of JSON.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from cloudgrpc.client.transfers.transfer import Transfers
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# On a fast line, the page sends this many bytes with one request.
+# The request size that the web app uses on a fast connection.
 PATCH_BYTES = 64 << 20
 
 

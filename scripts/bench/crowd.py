@@ -1,7 +1,7 @@
-"""Measure a crowd on slow lines behind Caddy, for this checkout and for an earlier commit. It needs root.
+"""Load-test this checkout and an earlier commit with many slow clients behind Caddy. Requires root.
 
-There are three parts. `evening` runs all kinds of customers at once. `units` measures single transfers, one kind at a
-time. `home` measures how much longer a customer waits if the nodes are on home lines.
+There are three parts. `evening` runs all customer types concurrently. `units` measures individual transfers, one type
+at a time. `home` measures how much longer a customer waits when the nodes are on home connections.
 """
 
 from __future__ import annotations
@@ -41,38 +41,41 @@ UNLIMITED_MBIT_S = 1000
 SLOW_READ_S = 8
 SERVERS = ("gateway", "database", "decoders", "caddy", "nodes")
 
-# A release has the change log if it has this file.
+# A release supports the change log if it contains this file.
 CHANGE_LOG = "cloudgrpc/actions/database/log_shipping.py"
 
-# MinIO stores two data shards and one for parity.
+# MinIO stores two data shards and one parity shard.
 MINIO_COPIES = 1.5
 
 
 class BaselineUnusable(Exception):
-    """The chosen commit cannot play the evening that the options ask for."""
+    """The baseline commit can't run the load test with the given options."""
 
 
 class Cost(NamedTuple):
-    """The CPU seconds that each kind of server used, and the time that passed meanwhile."""
+    """The CPU seconds used by each type of server, and the elapsed time."""
 
     cpu_s: dict[str, float]
     seconds: float
 
     def beyond(self, idle: Cost) -> dict[str, float]:
-        """Return the CPU seconds without what idle servers would have used in the same time."""
+        """Return the CPU seconds minus what idle servers would have used in the same time."""
         idle_periods = self.seconds / idle.seconds
         return {name: cpu_s - idle.cpu_s[name] * idle_periods for name, cpu_s in self.cpu_s.items()}
 
 
 class Waits(NamedTuple):
-    """How long a customer waited for the first screen of Photos, and for the first byte of a video."""
+    """How long a customer waited for the first screen of Photos and for the first byte of a video."""
 
     screen_s: float
     video_s: float
 
 
 class Crowd:
-    """Each part starts a program on fresh data, and returns its figures by the keys of the crowd's table."""
+    """The parts of the load test.
+
+    Each part starts a checkout on fresh data and returns its figures, keyed by row of the results table.
+    """
 
     def __init__(self, drive: CrowdDrive, options: argparse.Namespace) -> None:
         self._drive = drive
@@ -114,7 +117,7 @@ class Crowd:
         }
 
     def minio(self, files: Path) -> float:
-        """Return MinIO's CPU milliseconds for each stored copy of a photo that goes up and down."""
+        """Return MinIO's CPU milliseconds per stored copy for uploading and downloading a photo."""
         site = self._drive.site
         store = peers.minio(site)
         photos = files / "photos"
@@ -137,13 +140,13 @@ class Crowd:
         return watch.servers_cpu_s * 1000 / count / MINIO_COPIES
 
     async def _bytes_from_nodes(self) -> dict[str, float]:
-        """Return how many times its size a file costs the nodes' lines, for a slow reader and for a popular link."""
+        """Return node traffic as a multiple of the file size, for a slow download and for a popular link."""
         drive = self._drive
         customers = drive.customers
         server = drive.server()
         film_bytes = self._options.film_bytes
 
-        # The reader is slow only at the beginning, or the whole film would take minutes.
+        # Only throttle the start of the download, or the whole film would take minutes.
         slow_s = min(SLOW_READ_S, self._options.seconds)
         pace = Pace(PHONE_MBIT_S, end=int(slow_s * PHONE_MBIT_S * 1e6 / 8))
         before_film = drive.node_bytes()
@@ -161,7 +164,7 @@ class Crowd:
         }
 
     async def _photo_costs(self) -> dict[str, float]:
-        """Return the CPU time that a photo costs. The photos are stored under names that get no previews."""
+        """Return the CPU time per photo. The files are named so that they don't get previews."""
         server = self._drive.server()
         phones = [server.app(key) for key in self._drive.customers.phones]
 
@@ -175,7 +178,7 @@ class Crowd:
         down = await self._cost_of(_few_at_once([phone.request("GET", "/dav/fast.bin") for phone in phones]))
         slow_up = await self._cost_of(asyncio.gather(*uploads("slow", Pace(PHONE_MBIT_S))))
 
-        # The gateway is idle only after it has cleared the last uploads away.
+        # The gateway isn't idle until it has cleaned up after the last uploads.
         await asyncio.sleep(min(1, self._options.idle_s))
         idle = await self._cost_of(asyncio.sleep(self._options.idle_s))
 
@@ -200,10 +203,13 @@ class Crowd:
         return Cost(servers_cpu_s, time.monotonic() - began)
 
     def _waits(self, checkout: Path, homes: Sequence[Host]) -> Waits:
-        """Let a new customer store photos and a video, and time her first look. Without `homes`, the nodes are fast."""
+        """Upload photos and a video as a new customer, and time how long they first take to appear.
+
+        If `homes` is empty, the nodes have fast connections.
+        """
         drive = self._drive
 
-        # The lines become slow only after the customer has stored her files.
+        # Don't throttle the connections until the files have been uploaded.
         for host in homes:
             host.limit(UNLIMITED_MBIT_S)
         drive.start(checkout, homes)
@@ -219,7 +225,7 @@ class Crowd:
         watcher = server.app(self._drive.customers.watchers[0])
         downloading = asyncio.create_task(watcher.request("GET", "/dav/film.bin", pace=Pace(FILM_MBIT_S)))
 
-        # The download gets a head start, in which it fills the nodes' lines.
+        # Give the download a head start, so that it saturates the nodes' connections.
         await asyncio.sleep(min(1, self._options.warm_up_s))
         browser = server.browser(user.token)
         screen_s, video_s = await asyncio.gather(
@@ -233,7 +239,7 @@ class Crowd:
 
 
 async def _few_at_once(requests: list[Awaitable[object]]) -> None:
-    """Run the requests with a fixed number of workers, as many as the peers' client has."""
+    """Run the requests with the same concurrency as the client for the other storage systems."""
 
     async def work() -> None:
         while requests:
@@ -243,7 +249,7 @@ async def _few_at_once(requests: list[Awaitable[object]]) -> None:
 
 
 async def _wait_s(work: Awaitable[object]) -> float:
-    """Return how long a call takes, but give up after MAX_WAIT_S."""
+    """Return how long a request takes, giving up after `MAX_WAIT_S`."""
     try:
         return await asyncio.wait_for(seconds_of(work), MAX_WAIT_S)
     except TimeoutError:
@@ -251,14 +257,14 @@ async def _wait_s(work: Awaitable[object]) -> float:
 
 
 def _added_wait_s(with_fast_nodes_s: float, with_home_nodes_s: float) -> float:
-    """Return how much longer the customer waited with home nodes, or MAX_WAIT_S if she gave up either time."""
+    """Return the extra wait caused by home nodes, or `MAX_WAIT_S` if either request timed out."""
     if max(with_fast_nodes_s, with_home_nodes_s) >= MAX_WAIT_S:
         return MAX_WAIT_S
     return max(0, with_home_nodes_s - with_fast_nodes_s)
 
 
 def measure(disk: Path, options: argparse.Namespace) -> Results:
-    """Measure the chosen parts. After Ctrl-C, return what is known so far."""
+    """Run the selected parts. On Ctrl-C, return the results so far."""
     results = Results()
     try:
         with ExitStack() as closing:
@@ -271,18 +277,22 @@ def measure(disk: Path, options: argparse.Namespace) -> Results:
 
 
 def _unpack_baseline(commit: str, folder: Path, gateways: int) -> None:
-    """Write the files of the baseline into a new folder. Raises: BaselineUnusable, CalledProcessError."""
+    """Unpack the baseline commit into a new folder.
+
+    Raises: BaselineUnusable, CalledProcessError.
+    """
     if not releases.has_commit(commit):
         raise BaselineUnusable(f"this clone has no commit {commit}; fetch it, or add --no-baseline")
     releases.unpack(commit, folder)
 
-    # Caddy's site follows the baseline's settings, so it would send all requests of both turns to the first gateway.
+    # Caddy is configured from the baseline's settings, so in both runs it would send every request to the first
+    # gateway.
     if gateways > 1 and not releases.runs_several_gateways(folder):
         raise BaselineUnusable(f"{commit} cannot run several gateways on one server; add --no-baseline")
 
 
 def _compare(disk: Path, options: argparse.Namespace, closing: ExitStack, results: Results) -> None:
-    """Run each part with this checkout and with the baseline in turns, and then MinIO if it is installed."""
+    """Run each part with this checkout and then the baseline. Finish with MinIO if it's installed."""
     began = time.monotonic()
     checkouts = {OURS: environment.ROOT}
     if options.baseline:

@@ -1,4 +1,4 @@
-"""Run PostgreSQL for the crowd as `setup` installs it: with its default settings, and at a Unix socket."""
+"""Run PostgreSQL for the load test the way `setup` installs it: with default settings, on a Unix socket."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class DeployedPostgres(Postgres):
-    """Unlike the server of the tests, this one flushes its commits and collects statistics."""
+    """A PostgreSQL server that, unlike the test server, flushes commits and collects statistics."""
 
     settings = ("synchronous_commit=on",)
 
@@ -29,17 +29,20 @@ class DeployedPostgres(Postgres):
         return server
 
     def fresh_database(self, template: Database | None = None) -> Database:
-        """Return a new database at the server's Unix socket, which every network namespace can reach."""
+        """Return a new database on the server's Unix socket, which is reachable from every network namespace."""
         return replace(super().fresh_database(template), host=str(self.folder))
 
     @property
     def process(self) -> psutil.Process:
-        """The parent of all the server's processes."""
+        """The parent process of the PostgreSQL server."""
         pid, *_ = (self.folder / "data" / "postmaster.pid").read_text().split()
         return psutil.Process(int(pid))
 
     def memory_mb(self) -> float:
-        """Return the memory of all the server's processes. The proportional set size counts shared pages once."""
+        """Return the total memory of the server's processes.
+
+        Uses the proportional set size, so that shared pages are only counted once.
+        """
         parent = self.process
         total_bytes = 0
         for process in (parent, *parent.children()):

@@ -1,8 +1,8 @@
-"""Run one drive behind Caddy from any checkout, each time on a fresh copy of the same customers and files.
+"""Run a cluster from any checkout behind Caddy, always on a fresh copy of the same customers and files.
 
-The oldest program of a comparison creates the data once, and that snapshot is kept. Each measurement starts from a copy
-of it, which a newer program migrates as it would in an upgrade. The drive has one gateway on SQLite, or any number of
-them on PostgreSQL.
+The oldest version in a comparison creates the data once, and this is kept as a snapshot. Each measurement starts from a
+copy of the snapshot, which a newer version migrates as it would during an upgrade. The cluster has either one gateway
+on SQLite or any number of gateways on PostgreSQL.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from bench.machines import Site
 from bench.ops import COPIES
 
 # isort: split
-# Only now is the folder of the tests on the path.
+# The tests folder is only on `sys.path` after the imports above.
 from bench.crowd_database import DeployedPostgres
 from cloudgrpc import config
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -56,17 +56,17 @@ ACCOUNTS_CREATED_AT_ONCE = 8
 QUOTA_GB = 1
 START_TIMEOUT_S = 120
 
-# The customers call from many IP addresses, because the gateway limits each address. These are their last bytes.
+# The last octets of the customers' IP addresses. Many are needed, because the gateway's limits apply per IP address.
 SOURCES = range(10, 250)
 
-# A release that has this module sends a screen of thumbnails in one response.
+# Releases that contain this module send a whole screen of thumbnails in one response.
 THUMBNAIL_BATCHES = "cloudgrpc/api/http/thumbnail_batches.py"
 
-# The column of /proc/net/dev that counts sent bytes, after the name of the interface.
+# The index of the sent-bytes column in /proc/net/dev, counting from after the interface name.
 SENT_BYTES_COLUMN = 8
 
-# This script shows a gateway a false cgroup limit of 1 GB for each gateway, in a private mount namespace. The gateway
-# sizes its budgets by its share of that limit, which the kernel does not enforce.
+# A script that fakes a cgroup memory limit of 1 GB per gateway, in a private mount namespace. Each gateway sizes its
+# budgets from its share of the limit, but the kernel doesn't enforce it.
 AS_SMALL_SERVER = """mount -t tmpfs tmpfs /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
 echo {memory_bytes} | tee /sys/fs/cgroup/memory.max > /sys/fs/cgroup/memory/memory.limit_in_bytes; exec "$@"
 """
@@ -74,13 +74,16 @@ echo {memory_bytes} | tee /sys/fs/cgroup/memory.max > /sys/fs/cgroup/memory/memo
 
 @dataclass(frozen=True)
 class Customers:
-    """The customers by what they do. An app is given by its access key, and a browser by its signed-in user."""
+    """The simulated customers, grouped by activity.
 
-    # Desktop apps and open pages ask for changes.
+    An app is represented by its access key, and a browser by its signed-in user.
+    """
+
+    # Desktop apps and open browser tabs poll for changes.
     desktops: list[str]
     pages: list[User]
 
-    # Phones back up photos. The late ones all begin at the same moment.
+    # Phones back up photos. The late phones all start at the same time.
     phones: list[str]
     late_phones: list[str]
 
@@ -88,22 +91,25 @@ class Customers:
     scrollers: list[User]
     watchers: list[str]
 
-    # The calls of bystanders are timed.
+    # The customers whose requests are timed.
     bystanders: list[User]
 
-    # Visitors open the path `link`, which leads to a photo of `link_bytes`.
+    # Visitors open `link`, the URL path of a shared photo whose size is `link_bytes`.
     visitors: int
     link: str
     link_bytes: int
 
 
 def photo_like(photo: bytes) -> bytes:
-    """Return the same picture with other bytes, so that nothing is stored or decoded only once."""
+    """Return the same image with different bytes, so that every copy is stored and decoded separately."""
     return photo + os.urandom(16)
 
 
 class CrowdDrive:
-    """A drive with its customers. `checkout`: the program that creates the data. `options`: the crowd's sizes."""
+    """A cluster populated with simulated customers.
+
+    `checkout` is the version that creates the data, and `options` sets the size of the load.
+    """
 
     def __init__(self, folder: Path, closing: ExitStack, checkout: Path, options: argparse.Namespace) -> None:
         self.site = Site(folder, closing)
@@ -114,7 +120,7 @@ class CrowdDrive:
         self._snapshot = folder / "snapshot"
         self._gateway_count: int = options.gateways or 1
 
-        # Each node could hold all copies of every quota, so the cluster never refuses an account.
+        # Make each node big enough for all replicas of every quota, so that the cluster never rejects an account.
         self._capacity_gb = options.accounts * QUOTA_GB * COPIES
         self._settings = {
             **self.cluster.settings,
@@ -133,7 +139,7 @@ class CrowdDrive:
         self._database_snapshot = self._postgres.fresh_database() if self._postgres else None
         self.cluster.database = self._database_snapshot
 
-        # The nodes join a single gateway at its own port. They would not trust the certificate of this Caddy.
+        # The nodes join through a single gateway's own port, because they wouldn't trust this Caddy's certificate.
         self._start(checkout, self.site.storage, gateway_processes=1, previews_background_workers=2)
         self.customers = self._populate(options)
         self.stop()
@@ -142,7 +148,7 @@ class CrowdDrive:
         self._caddy = self._start_caddy(checkout, closing)
 
     def start(self, checkout: Path, storage: Sequence[Host] = ()) -> None:
-        """Start on a fresh copy of the data. `storage`: the nodes' machines, if they are not the site's."""
+        """Start on a fresh copy of the data. `storage` overrides the site's machines for the nodes."""
         self.stop()
         shutil.rmtree(self.cluster.data, ignore_errors=True)
         shutil.copytree(self._snapshot, self.cluster.data, copy_function=_link_or_copy)
@@ -152,7 +158,7 @@ class CrowdDrive:
         for number in range(2, self._gateway_count + 1):
             self._start_further_gateway(number)
 
-        # Caddy holds this request until its health check has seen a gateway.
+        # Caddy delays this request until its health check has found a gateway.
         self.run(self.server().browser().request("GET", "/status.php"))
 
     def stop(self) -> None:
@@ -170,11 +176,11 @@ class CrowdDrive:
         )
 
     def run(self, load: Coroutine[object, object, T]) -> T:
-        """Run a load on the customers' machine, which reaches only the site."""
+        """Run a load on the customers' machine, which can only reach the site."""
         return run_load(load, self.site.client.inside.call)
 
     def cpu_s(self) -> dict[str, float]:
-        """Return the CPU time so far of all gateways, their decoders, Caddy, the nodes, PostgreSQL and this process."""
+        """Return the CPU time used by the gateways, decoders, Caddy, nodes, PostgreSQL and this process."""
         gateways_s = sum(self.gateway_cpu_s())
         own_times = os.times()
         cpu_s = {
@@ -190,15 +196,15 @@ class CrowdDrive:
         return cpu_s
 
     def gateway_cpu_s(self) -> list[float]:
-        """Return the CPU time so far of each gateway, without its decoders."""
+        """Return the CPU time used by each gateway, excluding its decoders."""
         return [_own_cpu_s(gateway) for gateway in self._gateways()]
 
     def peak_mb(self) -> dict[str, float]:
-        """Return the highest memory of all gateways, that of their decoders and Caddy, and PostgreSQL's present one."""
+        """Return the peak memory of the gateways and decoders, and the current memory of Caddy and PostgreSQL."""
         gateways = self._gateways()
         decoders = [decoder for gateway in gateways for decoder in gateway.children(recursive=True)]
 
-        # Caddy is not restarted between measurements, so its peak may belong to an earlier one.
+        # Caddy isn't restarted between measurements, so its peak could be from an earlier one.
         caddy_mb = self._caddy.memory_info().rss / 1e6
         peak_mb = {"gateway": sum(map(_peak_mb, gateways)), "others": sum(map(_peak_mb, decoders)) + caddy_mb}
         if self._postgres:
@@ -210,7 +216,7 @@ class CrowdDrive:
         return sum(_sent_bytes(pid) for pid in self._node_pids())
 
     def new_user(self, screens: int = 0) -> User:
-        """Enroll a customer who has this many screens of photos."""
+        """Enrol a customer with `screens` screens of photos."""
         user = self.cluster.enroll(self._new_email())
         names = [f"{number}.jpg" for number in range(screens * THUMBNAILS_PER_SCREEN)]
         if names:
@@ -222,7 +228,7 @@ class CrowdDrive:
         self.cluster.wait(lambda: not self.cluster.rows(waiting), PREVIEWS_TIMEOUT_S, "the previews")
 
     def _add_source_addresses(self) -> list[str]:
-        """Give the customers' machine its further IP addresses, and return them."""
+        """Add extra IP addresses to the customers' machine and return them."""
         client = self.site.client
         network, _, _ = client.address.rpartition(".")
         addresses = [f"{network}.{last_byte}" for last_byte in SOURCES]
@@ -242,7 +248,7 @@ class CrowdDrive:
             self.cluster.wait_joined(name)
 
     def _start_further_gateway(self, number: int) -> None:
-        """Start a gateway as its service does, and wait until Caddy sends requests to it."""
+        """Start a gateway the way its service would, and wait until Caddy routes requests to it."""
         cluster = self.cluster
         first = cluster.gateway
         gateway = Program(f"gateway{number}", first.words, cluster.environment(gateway_number=number), cluster.logs)
@@ -260,23 +266,30 @@ class CrowdDrive:
         time.sleep(rotation.NOTICE_S)
 
     def _start_caddy(self, checkout: Path, closing: ExitStack) -> psutil.Process:
-        """Start Caddy with the site that `setup` writes for all gateways. `checkout`: the oldest program behind it."""
+        """Start Caddy with the configuration that `setup` writes for all gateways.
+
+        `checkout` is the oldest version that will run behind Caddy.
+        """
         self.cluster.settings = releases.known_settings(checkout, self._settings)
 
-        # The health check that `setup` configures came with several gateways. Earlier releases lack its path.
+        # The health check that `setup` configures was added along with multi-gateway support. Earlier releases don't
+        # serve its path.
         check = rotation.IN_SERVICE_PATH if releases.runs_several_gateways(checkout) else "/healthz"
         certificate = (self.site.certificate, self.site.key)
         proxy = caddy.in_front_of(self.cluster, certificate, self.site.front.inside.prefix, check)
         return psutil.Process(closing.enter_context(proxy).pid)
 
     def _analyze(self) -> None:
-        """Collect the statistics that PostgreSQL would have of a drive that has run for a while."""
+        """Collect the statistics that PostgreSQL would have on a server that has been running for a while."""
         if self._postgres:
             with self.cluster.transaction("rw") as cursor:
                 cursor.execute("ANALYZE")
 
     def _populate(self, options: argparse.Namespace) -> Customers:
-        """Create the accounts and their files. Each kind of customer has a fixed share, and at least one account."""
+        """Create the accounts and their files.
+
+        Each customer type gets a fixed share of the accounts, and at least one.
+        """
 
         def count(per_thousand: int) -> int:
             return max(1, int(per_thousand * options.accounts // 1000))
@@ -295,15 +308,15 @@ class CrowdDrive:
             watchers = users(count(per_thousand=10))
             desktops = app_keys(count(per_thousand=300))
 
-            # Only a device's key gets notifications. A key that is created for a device expires if it is not used soon,
-            # so the desktops' keys are marked afterwards.
+            # Only device keys get notifications. A key created as a device key expires unless it's used soon, so create
+            # normal keys for the desktops and mark them afterwards.
             with self.cluster.transaction("rw") as cursor:
                 cursor.execute("UPDATE access_key SET is_for_device = TRUE")
 
             phones = app_keys(count(per_thousand=30))
             late_phones = app_keys(count(per_thousand=100))
 
-            # The remaining accounts do nothing this evening.
+            # The remaining accounts stay idle during the test.
             active = (scrollers, bystanders, pages, watchers, desktops, phones, late_phones)
             self._new_accounts(threads, options.accounts - sum(len(kind) for kind in active))
 
@@ -332,7 +345,7 @@ class CrowdDrive:
         return f"customer{next(self._account_numbers)}@example.org"
 
     def _new_accounts(self, threads: ThreadPoolExecutor, count: int) -> list[str]:
-        """Create accounts as an operator does, which needs no sign-in codes. Return their addresses."""
+        """Create accounts as an admin, which avoids sign-in codes, and return their email addresses."""
         emails = [self._new_email() for _ in range(count)]
         list(threads.map(self._create_account, emails))
         return emails
@@ -357,13 +370,13 @@ class CrowdDrive:
 
 
 def _allow_many_connections() -> None:
-    """Raise the limit of open files. The usual 1,024 are fewer than the connections of 2,000 accounts."""
+    """Raise the open file limit. The usual 1,024 isn't enough for the connections of 2,000 accounts."""
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
 
 
 def _link_or_copy(source: str, target: str) -> None:
-    """Link a chunk, because chunks never change. Copy any other file."""
+    """Hard-link chunks, which never change, and copy all other files."""
     if CHUNK_FILE.match(Path(source).name):
         os.link(source, target)
     else:
@@ -371,7 +384,7 @@ def _link_or_copy(source: str, target: str) -> None:
 
 
 def _cpu_s(process: psutil.Process) -> float:
-    """Return the CPU time of a process and of its ended children, or 0 if it has just ended."""
+    """Return the CPU time of a process and its finished children, or 0 if it has just exited."""
     try:
         times = process.cpu_times()
     except psutil.NoSuchProcess:
@@ -385,14 +398,14 @@ def _own_cpu_s(process: psutil.Process) -> float:
 
 
 def _descendants_cpu_s(process: psutil.Process) -> float:
-    """Return the CPU time of all that a process has started, whether it still runs or not."""
+    """Return the CPU time of all descendants of a process, whether running or finished."""
     times = process.cpu_times()
     running_s = sum(_cpu_s(child) for child in process.children(recursive=True))
     return float(times.children_user + times.children_system + running_s)
 
 
 def _peak_mb(process: psutil.Process) -> float:
-    """Return the highest resident memory of a process, or 0 if it has just ended."""
+    """Return the peak resident memory of a process, or 0 if it has just exited."""
     try:
         status = Path(f"/proc/{process.pid}/status").read_text()
     except OSError:
@@ -405,7 +418,7 @@ def _peak_mb(process: psutil.Process) -> float:
 
 
 def _sent_bytes(pid: int) -> int:
-    """Return how many bytes the machine of a process has sent on its line."""
+    """Return how many bytes a process's machine has sent on its WAN interface."""
     for line in Path(f"/proc/{pid}/net/dev").read_text().splitlines():
         interface, _, counters = line.partition(":")
         if interface.strip() == "wan":

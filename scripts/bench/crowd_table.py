@@ -1,4 +1,4 @@
-"""Print the figures of the crowd beside their aims, and derive from them which server more customers need."""
+"""Format the load test's results next to their targets, and estimate the server size for more customers."""
 
 from __future__ import annotations
 
@@ -9,27 +9,32 @@ from bench.results import MINIO, OURS
 
 BEFORE = "before"
 
-# Nobody waits longer than this for a screen or a video.
+# The longest that anyone waits for a screen of photos or a video.
 MAX_WAIT_S = 15
 
-# A server should plan to use this share of each core, and needs this much memory for its system.
+# The planned utilisation of each core, and the memory reserved for the operating system.
 BUSY_SHARE = 0.6
 SYSTEM_MB = 300
 
-# If the machine or a gateway's core is busier, the customers wait for each other, and ask for less than they should.
+# Above this CPU usage, on the machine or on a gateway's core, requests queue up and the customers generate less load
+# than intended.
 SATURATED_PERCENT = 90
 
-# A transfer that hangs until the evening ends counts as no failure, so we must move this share of the baseline's data.
+# The share of the baseline's throughput that we must reach. This catches transfers that hang until the test ends, which
+# don't count as failures.
 MIN_THROUGHPUT_SHARE = 0.9
 
 CUSTOMERS = (500, 1000, 2000, 5000, 10_000)
 
 
 class Row(NamedTuple):
-    """`limit`: the aim. It applies to our figure, or to its ratio to the figure of the system `compared_with`.
+    """A row of the results table.
 
-    `needs_equal_work`: the aim applies only if both systems served the whole evening, because a stalled gateway uses
-    little CPU time.
+    `limit` is the target. It applies to our figure or, if `compared_with` names a system, to the ratio of our figure to
+    that system's.
+
+    If `needs_equal_work` is set, the target only applies when both systems served the full load, because a stalled
+    gateway uses little CPU time.
     """
 
     title: str
@@ -86,7 +91,10 @@ ROWS = {
 
 
 def tables(figures: dict[str, dict[str, float]], accounts: int, baseline: str, gateways: int) -> str:
-    """Return the tables in Markdown. `figures`: by the row's key, and then by system. `baseline`: "" for none."""
+    """Return the results as Markdown tables.
+
+    `figures` is keyed by row and then by system. `baseline` is "" if there is no baseline.
+    """
     names = {OURS: OURS, BEFORE: baseline, MINIO: MINIO}
     columns = {system: name for system, name in names.items() if name}
     ours = {key: by_system[OURS] for key, by_system in figures.items() if OURS in by_system}
@@ -113,7 +121,7 @@ def _cell(value: float | None, digits: int) -> str:
 
 
 def _why_work_differs(figures: dict[str, dict[str, float]], ours: dict[str, float], columns: dict[str, str]) -> str:
-    """Return why the CPU times of the evenings cannot be compared, or "" if they can."""
+    """Return the reason why the runs' CPU times aren't comparable, or "" if they are."""
     failed = [columns[system] for system, count in figures["failures"].items() if count]
     if failed:
         return f"requests to {' and '.join(failed)} failed"
@@ -127,7 +135,7 @@ def _why_work_differs(figures: dict[str, dict[str, float]], ours: dict[str, floa
 
 
 def _saturated_part(ours: dict[str, float]) -> str:
-    """Return what had too little CPU time to spare in our evening, or "" if nothing had."""
+    """Return the component that was short of CPU during our run, or "" if there was none."""
     if ours["busy_percent"] > SATURATED_PERCENT:
         return "the machine"
     busiest_cores = ours.get("busiest_cores", ours["gateway_cores"])
@@ -135,9 +143,10 @@ def _saturated_part(ours: dict[str, float]) -> str:
 
 
 def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], objection: str) -> str:
-    """Return the aim of a row, and say if our figure misses it.
+    """Format a row's target, noting if our figure misses it.
 
-    `columns`: the name of each system. `objection`: why the systems did not do equal work, or "".
+    `columns` maps each system to its display name. `objection` is the reason why the systems didn't do equal work, or
+    "".
     """
     if row.limit is None:
         return ""
@@ -158,7 +167,7 @@ def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], obj
 
 
 def _servers(ours: dict[str, float], accounts: int, gateways: int) -> str:
-    """Return the table of servers with its reservations, or the reason why the evening allows none."""
+    """Return the server sizing table with its caveats, or the reason why this run can't provide one."""
     if ours["failures"]:
         return "Requests failed, so this evening does not tell which server a crowd needs."
     rows = [_server_for(customers, ours, accounts, gateways) for customers in CUSTOMERS]
@@ -176,26 +185,27 @@ def _servers(ours: dict[str, float], accounts: int, gateways: int) -> str:
 
 
 def cores_for(customers: int, evening: dict[str, float], accounts: int) -> float:
-    """Return the cores that this many customers need, by an evening of `accounts`. The nodes are elsewhere."""
+    """Estimate the cores needed for `customers` from a run with `accounts` accounts, excluding the nodes."""
     return _scaled(evening["whole_cores"] - evening["nodes_cores"], evening["empty_cores"], customers / accounts)
 
 
 def _scaled(full_cores: float, empty_cores: float, scale: float) -> float:
-    """Scale only what the customers add to an empty evening, and leave each core its reserve."""
+    """Scale only the load that customers add to an empty run, and allow for headroom on each core."""
     return (empty_cores + max(0, full_cores - empty_cores) * scale) / BUSY_SHARE
 
 
 def _server_for(customers: int, ours: dict[str, float], accounts: int, measured_gateways: int) -> list[str]:
-    """Return the server that this many customers need. The nodes are elsewhere."""
+    """Return a table row with the server size needed for `customers`, excluding the nodes."""
     scale = customers / accounts
     is_on_postgres = "database_cores" in ours
 
-    # One gateway uses at most one core, and gets at least 1 GB.
+    # Each gateway uses at most one core and gets at least 1 GB.
     gateways = math.ceil(_scaled(ours["gateway_cores"], ours["empty_gateway_cores"], scale))
     cores = math.ceil(cores_for(customers, ours, accounts))
 
-    # Memory grows with the gateways, because each has its own decoders and connections to PostgreSQL. With fewer
-    # gateways than were measured, PostgreSQL still needs its shared buffers, so its memory is not scaled down.
+    # Memory grows with the number of gateways, because each has its own decoders and PostgreSQL connections.
+    # PostgreSQL's memory is never scaled down, because it still needs its shared buffers with fewer gateways than were
+    # measured.
     memory_scale = gateways / measured_gateways
     database_mb = ours.get("database_mb", 0) * max(1, memory_scale)
     memory_mb = (ours["gateway_mb"] + ours["others_mb"]) * memory_scale + database_mb + SYSTEM_MB

@@ -1,7 +1,7 @@
-"""Measure WebDAV: a big file in turns with the page's routes, and small files as rclone and nextcloudcmd send them.
+"""Measure WebDAV: a large file against the web app's routes, and small files via rclone and nextcloudcmd.
 
-The small files go in turns to this checkout and to the baseline, on both engines, and to `rclone serve webdav`, which
-keeps one plain copy and has no database.
+The small files are sent in turn to this checkout and the baseline, on both database engines, and to `rclone serve
+webdav`, which keeps one plain copy and has no database.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 OURS = "WebDAV"
 PEER = "rclone serve webdav"
 
-# Small files should go up this many times as fast as with the baseline.
+# The target speed-up over the baseline for small file uploads.
 AIM = 2
 
 UNPACED = "--webdav-pacer-min-sleep"
@@ -46,7 +46,7 @@ UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second":
 
 @dataclass(frozen=True)
 class Server:
-    """`user` is None for the peer, with which Nextcloud's app cannot sync."""
+    """A WebDAV server under test. `user` is None for rclone's server, which Nextcloud's app can't sync with."""
 
     address: str
     key: str = "none"
@@ -89,7 +89,7 @@ def small_files(disk: Path, files: Path, options: argparse.Namespace) -> Iterato
 
 
 def _rates(server: Server, home: Path, options: argparse.Namespace) -> dict[str, float]:
-    """Return the median number of files a second, by the client and the direction."""
+    """Return the median files per second for each client and direction."""
     seconds = defaultdict(list)
     for number in range(options.rounds):
         for way, spent_s in _round(server, home / f"round{number}", options.files):
@@ -113,7 +113,7 @@ def _round(server: Server, home: Path, count: int) -> Iterator[tuple[str, float]
         raise RuntimeError(f"{server.address} returned other bytes")
 
     if server.user:
-        # The app syncs a whole drive, so it gets an empty one.
+        # The app syncs an account's whole drive, so give it a new, empty account.
         computer = SyncFolder(server.user.cluster.enroll(f"{home.name}@example.org"), home / "computer")
         for name in names:
             computer.write(name, os.urandom(ops.SMALL_BYTES))
@@ -153,7 +153,7 @@ def _rclone(home: Path, *words: str) -> str:
 
 @contextmanager
 def _drive(folder: Path, checkout: Path, engine: str) -> Iterator[Server]:
-    """Run a drive with the production defaults, so that its limits for one client apply too."""
+    """Run a cluster with the production defaults, so that the per-client limits apply too."""
     with ExitStack() as closing_all:
         database = DeployedPostgres.started(closing_all).fresh_database() if engine == "PostgreSQL" else None
         cluster = Cluster(folder, capacity_gb=100, database=database, as_deployed=True, production=True)

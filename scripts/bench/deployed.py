@@ -1,7 +1,7 @@
-"""Measure CloudGrpc as it is deployed, in turns with SeaweedFS and MinIO on the same machines.
+"""Benchmark a realistic CloudGrpc deployment, alternating with SeaweedFS and MinIO on the same machines.
 
-Each time is that of a whole command. An upload ends with `sync`, so every system pays for writing all its copies. A
-large file is downloaded once before that is timed.
+Each timing covers a whole command. Uploads end with `sync`, so that every system pays for writing all its copies. A
+large file is downloaded once as a warm-up before the timed download.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
     System = Drive | peers.ObjectStore
 
-# A further round begins only if it will probably end within this time.
+# The time budget for all rounds. Another round only starts if it's likely to finish within the budget.
 ROUNDS_S = 220.0
 
 ZIPPED_PER_FILE = 2
 
 
 class Comparison:
-    """`files`: the folder for the client's files."""
+    """Compares the storage systems on one site. `files` is the folder for the client's files."""
 
     def __init__(self, site: Site, files: Path, results: Results) -> None:
         self._site = site
@@ -105,7 +105,7 @@ class Comparison:
 
 
 def measure(disk: Path, files: Path, options: argparse.Namespace) -> Results:
-    """Measure the chosen parts of the table. After Ctrl-C, return what is known so far."""
+    """Run the selected parts of the main table. On Ctrl-C, return the results so far."""
     results = Results()
     parts = options.parts
     try:

@@ -1,4 +1,4 @@
-"""Run CloudGrpc on the machines of a site, and use it by the shell, the page and curl."""
+"""Run CloudGrpc on a site's machines and access it through the shell, the web app and curl."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Drive:
         self._page = f"https://{site.front.address}:{cluster.settings['web_port']}"
         store = SessionStore(cluster.folder / "home" / ".config" / "cloudgrpc")
         store.remember(self._address, SignIn(self._user.email, self._user.token))
-        # Untimed, so that Python has compiled what the later commands import.
+        # An untimed warm-up, so that Python has already compiled the modules that later commands import.
         warm_up = random_file(site.folder / "warm-up", 24 * MIB)
         self.prepare("warm")
         self.upload(site.client, warm_up, "warm")
@@ -56,13 +56,13 @@ class Drive:
         self._site.curl(host, "-b", f"{COOKIE}={self._user.token}", "-H", "Sec-Fetch-Site: none", "-o", target, url)
 
     def open_page(self, browser: Browser, folder: str) -> Tab:
-        """Open a folder in a browser that runs on a machine of the site."""
+        """Open a folder in a browser running on one of the site's machines."""
         tab = Tab(browser, self._cluster, base_url=self._page, ignore_https_errors=True)
         tab.context.add_cookies([{"name": COOKIE, "value": self._user.token, "url": self._page, "secure": True}])
         tab.page.goto(f"/files/{folder}", wait_until="networkidle")
         return tab
 
     def shell(self, host: Host, *words: object) -> None:
-        # Every round sends the same files.
+        # Disable deduplication, because every round uploads the same files.
         env = self._cluster.environment(tls_ca_file=self._cluster.ca, deduplicate=0)
         self._site.run(host, [sys.executable, "-m", "cloudgrpc", "shell", "--gateway", self._address, *words], env)

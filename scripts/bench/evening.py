@@ -1,7 +1,8 @@
-"""Play the evening of a drive's customers, and time a bystander's calls meanwhile.
+"""Simulate an evening of customer traffic while timing the requests of a few bystanders.
 
-Each customer is a task that repeats what its kind of device does. The bystanders' calls are an open-loop load: they
-begin at fixed intervals, however long the earlier ones take, so a slow server cannot hide by being asked less often.
+Each customer is a task that repeats the typical behaviour of its device type. The bystanders' requests are an open-loop
+load: they start at fixed intervals however long earlier ones take, so a slow server can't look better by receiving
+fewer requests.
 """
 
 from __future__ import annotations
@@ -34,13 +35,13 @@ if TYPE_CHECKING:
 PHONE_MBIT_S = 1
 FILM_MBIT_S = 4
 
-# Nextcloud's desktop app asks for changes and for notifications at these intervals.
+# How often Nextcloud's desktop app polls for changes and for notifications.
 DESKTOP_POLL_INTERVAL_S = 30
 NOTIFICATION_POLL_INTERVAL_S = 60
 NOTIFICATIONS = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
 
-# The open pages take these values in turn as the seconds since their last touch. This assumes that half of them are in
-# use, and that all are visible. A hidden page would ask nothing.
+# Seconds since the last user interaction, assigned to the open tabs in rotation. This assumes that half the tabs are in
+# use and all are visible. A hidden tab wouldn't poll at all.
 PAGES_UNTOUCHED_S = (0, 60, 0, 300, 0, 1800)
 
 SCROLL_INTERVAL_S = 2.5
@@ -66,14 +67,17 @@ class Screen(NamedTuple):
 
 
 class Bystander(NamedTuple):
-    """A customer whose calls are timed, and the photos on her first screen."""
+    """A customer whose requests are timed, and the photos on their first screen."""
 
     browser: Device
     photos: list[Photo]
 
 
 class Delays(NamedTuple):
-    """How long a listing took, and how much longer a thumbnail and a save took. A failed call takes infinitely long."""
+    """How long a listing took, and how much longer a thumbnail and a save took.
+
+    A failed request is recorded as infinity.
+    """
 
     listing_s: float
     thumbnail_s: float
@@ -88,9 +92,11 @@ async def list_screen(browser: Device, page_token: str = "") -> Screen:
 
 
 async def load_thumbnails(browser: Device, photos: list[Photo]) -> None:
-    """Ask for thumbnails as the page of the measured release does. Raises: RequestFailed.
+    """Request thumbnails the same way as the web app of the release under test.
 
-    Each thumbnail counts as one answer or one failure, so that the totals compare with those of single requests.
+    Each thumbnail counts as one response or one failure, so that the totals are comparable with unbatched requests.
+
+    Raises: RequestFailed.
     """
     if not browser.server.batches_thumbnails:
         addresses = [f"/thumbnails/{photo.file_id}?version={photo.version}" for photo in photos]
@@ -102,17 +108,17 @@ async def load_thumbnails(browser: Device, photos: list[Photo]) -> None:
     try:
         body = io.BytesIO(await browser.request("GET", f"/thumbnails?{query}"))
     except RequestFailed:
-        # The request itself has already counted as one failure.
+        # The request itself has already been counted as one failure.
         totals.failures += len(photos) - 1
         raise
 
-    # Each record is a line of JSON and a picture. That of a failed thumbnail has the length 0.
+    # Each record is a line of JSON followed by an image. A failed thumbnail has a length of 0.
     delivered = 0
     while line := body.readline():
         if body.read(json.loads(line)["length"]):
             delivered += 1
 
-    # The request itself has already counted as one answer.
+    # The request itself has already been counted as one response.
     totals.answers += delivered - 1
     totals.failures += len(photos) - delivered
     if delivered < len(photos):
@@ -120,21 +126,21 @@ async def load_thumbnails(browser: Device, photos: list[Photo]) -> None:
 
 
 async def show_screen(browser: Device, page_token: str = "") -> str:
-    """Load one screen of Photos with its thumbnails, and return the page token of the next."""
+    """Load one screen of Photos with its thumbnails, and return the next page token."""
     screen = await list_screen(browser, page_token)
     await load_thumbnails(browser, screen.photos)
     return screen.next_token
 
 
 def page_poll_interval_s(version: tuple[int, ...], untouched_s: float) -> float:
-    """Return how often a release's page asks for changes, as `watchListing` in its listing.ts decides."""
+    """Return how often a release's web app polls for changes, mirroring `watchListing` in its listing.ts."""
     if version < (0, 5):
         return 15 if untouched_s > 120 else 3
     return min(max(3, untouched_s / 10), 60)
 
 
 async def seconds_of(work: Awaitable[object]) -> float:
-    """Return how long a call takes, or infinity if it fails."""
+    """Return how long a request takes, or infinity if it fails."""
     began = time.monotonic()
     try:
         await work
@@ -144,7 +150,7 @@ async def seconds_of(work: Awaitable[object]) -> float:
 
 
 class Evening:
-    """The customers begin during `warm_up_s`, and are then measured for `seconds`."""
+    """One run of the simulated load. Customers ramp up for `warm_up_s` and are then measured for `seconds`."""
 
     def __init__(self, drive: CrowdDrive, seconds: float, warm_up_s: float) -> None:
         self._drive = drive
@@ -156,7 +162,7 @@ class Evening:
         self._customers: list[asyncio.Task[None]] = []
 
     async def play(self) -> dict[str, float]:
-        """Return the figures of the evening, by the keys of the crowd's table."""
+        """Run the load and return its figures, keyed by row of the results table."""
         try:
             figures = await self._measure()
         finally:
@@ -164,16 +170,17 @@ class Evening:
                 task.cancel()
             outcomes = await asyncio.gather(*self._customers, return_exceptions=True)
 
-        # Figures are worthless if a part of the load has crashed. A cancellation is no Exception.
+        # The figures are meaningless if part of the load crashed. Cancelled tasks don't match, because `CancelledError`
+        # isn't an `Exception`.
         for outcome in outcomes:
             if isinstance(outcome, Exception):
                 raise outcome
         return figures
 
     async def _measure(self) -> dict[str, float]:
-        """Measure an evening without customers, a calm phase, and then a burst in which more phones begin at once.
+        """Measure three phases: no customers, steady load, and a burst in which more phones start together.
 
-        The figures of CPU time and throughput cover only the calm phase.
+        The CPU and throughput figures only cover the steady ("calm") phase.
         """
         drive = self._drive
         totals = self._server.totals
@@ -186,7 +193,7 @@ class Evening:
         gateways_before = drive.gateway_cpu_s()
         totals_before = replace(totals)
 
-        # This call starts the period whose busy share the next call returns.
+        # Start the measurement period. The next call returns the CPU usage since this one.
         psutil.cpu_percent()
         began = time.monotonic()
         calm_probes = await self._start_probes(bystanders, self._seconds)
@@ -215,7 +222,7 @@ class Evening:
         return figures | empty
 
     async def _measure_empty(self, bystanders: list[Bystander]) -> dict[str, float]:
-        """Return the cores for maintenance and the bystanders, which do not grow with the number of customers."""
+        """Return the cores used by maintenance and the bystanders, which don't depend on the customer count."""
         await asyncio.gather(*await self._start_probes(bystanders, self._warm_up_s / 3))
         before = self._drive.cpu_s()
         began = time.monotonic()
@@ -251,17 +258,18 @@ class Evening:
         for user in customers.scrollers:
             self._start(self._scroll(server.browser(user.token)))
 
-        # Each phone is at another point of its first photo, so that the uploads do not all end at once.
+        # Start each phone at a different point in its first photo, so that the uploads don't all finish together.
         for number, key in enumerate(customers.phones):
             self._start(self._back_up(server.app(key), head_start=number / len(customers.phones)))
 
-        # The visitors of the link arrive evenly during the calm phase. As many warm the servers up before it.
+        # Link visitors arrive evenly throughout the calm phase. The same number arrive beforehand to warm up the
+        # servers.
         for number in range(customers.visitors):
             self._start(self._visit(after_s=self._warm_up_s * number / customers.visitors))
             self._start(self._visit(after_s=self._warm_up_s + self._seconds * number / customers.visitors))
 
     async def _repeat(self, interval_s: float, step: Callable[[], Awaitable[object]]) -> None:
-        """Run a step once in each interval, until cancelled. The first begins at a random moment."""
+        """Run `step` once per interval until cancelled, starting after a random delay."""
         due = time.monotonic() + self._random.uniform(0, interval_s)
         while True:
             await asyncio.sleep(due - time.monotonic())
@@ -270,7 +278,7 @@ class Evening:
                 await step()
 
     async def _poll_page(self, browser: Device, interval_s: float) -> None:
-        """Ask whether the folder has changed, as an open page does that already shows the folder."""
+        """Poll a folder for changes, like a browser tab that is already showing it."""
         stamp = ""
 
         async def poll() -> None:
@@ -283,7 +291,7 @@ class Evening:
         await self._repeat(interval_s, poll)
 
     async def _scroll(self, browser: Device) -> None:
-        """Show one screen of Photos after the other, and begin again after the last."""
+        """Scroll through Photos one screen at a time, starting again after the last."""
         page_token = ""
 
         async def scroll() -> None:
@@ -293,7 +301,7 @@ class Evening:
         await self._repeat(SCROLL_INTERVAL_S, scroll)
 
     async def _back_up(self, phone: Device, head_start: float) -> None:
-        """Send one photo after the other. `head_start`: the share of the first photo that is sent at full speed."""
+        """Upload photos continuously. `head_start` is the fraction of the first photo sent at full speed."""
         photo = self._drive.photo
         await asyncio.sleep(head_start * min(self._warm_up_s, PHONES_BEGIN_S))
         pace = Pace(PHONE_MBIT_S, start=int(len(photo) * head_start))
@@ -307,7 +315,7 @@ class Evening:
             pace = Pace(PHONE_MBIT_S)
 
     async def _visit(self, after_s: float) -> None:
-        """Open the public link, look at its photo, and download it."""
+        """Open the public link, preview its photo and download it."""
         await asyncio.sleep(after_s)
         browser = self._server.browser()
         with suppress(RequestFailed):
@@ -315,7 +323,10 @@ class Evening:
                 await browser.request("GET", self._drive.customers.link + query)
 
     async def _start_probes(self, bystanders: list[Bystander], seconds: float) -> list[asyncio.Task[Delays]]:
-        """Let the bystanders call in turns for this long. Return the probes, of which some may still be running."""
+        """Start probes for `seconds`, rotating through the bystanders, and return the tasks.
+
+        Some of the tasks may still be running.
+        """
         probes = []
         ends_at = time.monotonic() + seconds
         for bystander in itertools.cycle(bystanders):
@@ -327,7 +338,7 @@ class Evening:
         return probes
 
     async def _probe(self, browser: Device, photo: Photo) -> Delays:
-        """List a folder, load a thumbnail and save a small file, all at once."""
+        """List a folder, load a thumbnail and save a small file concurrently."""
         save_target = f"/files?name={next(self._file_numbers)}.txt"
         listing_s, thumbnail_s, save_s = await asyncio.gather(
             seconds_of(browser.call("FileService/ListFiles", pageSize=THUMBNAILS_PER_SCREEN)),

@@ -1,4 +1,4 @@
-"""Measure `admin import` and `export` beside `cp -a` on the same photos, and an export of many small files."""
+"""Compare `admin import` and `export` with `cp -a` on the same photos, and time exporting many small files."""
 
 from __future__ import annotations
 
@@ -45,13 +45,16 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
 
 
 def photos(bench: Bench, count: int) -> Iterator[Figure]:
-    """Copy, import and export camera photos. All read from the page cache, and all wait for the disk."""
+    """Copy, import and export camera photos.
+
+    Each command reads from the page cache, and its time includes flushing to disk.
+    """
     cluster = bench.cluster
     source = cluster.folder / "Camera"
     source.mkdir()
     photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN)
     for number in range(count):
-        # The added bytes keep the photos from being deduplicated.
+        # Append random bytes to prevent deduplication.
         (source / f"IMG_{number:05}.jpg").write_bytes(photo + os.urandom(16))
     size_mb = count * len(photo) / MB
 
@@ -70,7 +73,7 @@ def photos(bench: Bench, count: int) -> Iterator[Figure]:
 
 
 def many_files(bench: Bench, count: int) -> Iterator[Figure]:
-    """Export copies of one folder of small files, and then again without a change."""
+    """Export many copies of a folder of small files, then export again with nothing changed."""
     cluster = bench.cluster
     user = bench.user
     folder = user.mkdir("0")
@@ -94,7 +97,7 @@ def _own(cluster: Cluster, role: str, *words: str | Path) -> Run:
 
 
 def _timed(cluster: Cluster, *command: str | Path) -> Run:
-    """Run a command, and wait until its files are on the disk."""
+    """Time a command, including flushing its files to disk."""
     os.sync()
     began = time.monotonic()
     peak_bytes = 0

@@ -1,6 +1,6 @@
-"""Measure a large file on a long line that loses packets: by curl, by the shell and by the page.
+"""Measure large file transfers over a high-latency, lossy connection with curl, the shell and the web app.
 
-All three run at the same time, each on a line of its own, because the lines limit them and not the CPU.
+All three run concurrently on separate connections, because the bottleneck is the network, not the CPU.
 """
 
 from __future__ import annotations
@@ -46,12 +46,12 @@ class FarLine:
             list(threads.map(self._attempt, ways, ways.values(), hosts))
 
     def _attempt(self, name: str, way: Callable[[Host, Path, Path], None], host: Host) -> None:
-        # Each client has a file of its own, because the page would not send content that the drive has already.
+        # Give each client its own file, because the web app would skip uploading content that the server already has.
         source = random_file(self._files / f"far-{name}.bin", self._size_bytes)
         out = self._files / f"far-{name}"
         out.mkdir()
         with self._results.attempt(f"far line, {name}"):
-            # A browser stays in the namespace of the thread that starts it.
+            # A browser stays in the network namespace of the thread that starts it.
             host.inside.call(lambda: way(host, source, out))
 
     def _by_curl(self, host: Host, source: Path, out: Path) -> None:
@@ -93,5 +93,8 @@ class FarLine:
 
 
 def _is_end_of_upload(response: Response) -> bool:
-    """The page sends a small file with one PUT. It sends a large one in pieces, and the last answer names the file."""
+    """Return whether a response completes an upload.
+
+    The web app sends a small file in one PUT. It sends a large file in pieces, and the last response has the file ID.
+    """
     return response.request.method == "PUT" or "cloudgrpc-file-id" in response.headers

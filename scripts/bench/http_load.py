@@ -1,7 +1,7 @@
-"""Send HTTP requests from many slow devices in one event loop, at little cost.
+"""A lightweight HTTP load generator that simulates many slow devices in one event loop.
 
-The load generator shares its cores with the servers that it measures, so it speaks HTTP/1.1 through h11 on bare
-streams. It imitates a slow line by pacing: each piece of a body waits until such a line would have carried it.
+It shares CPU cores with the servers under test, so it speaks HTTP/1.1 through h11 on raw streams. Slow connections are
+simulated by pacing: each piece of a body is delayed until a slow connection would have delivered it.
 """
 
 from __future__ import annotations
@@ -36,20 +36,21 @@ FAST_PIECE_BYTES = 1 << 20
 # A slow device sends one TLS record at a time.
 SLOW_PIECE_BYTES = 16 << 10
 
-# The system's own receive buffer is so large that the server would not notice a slow reader for megabytes.
+# The default receive buffer is so large that the server could send megabytes before noticing a slow reader.
 SLOW_BUFFER_BYTES = 64 << 10
 
-# If a signal arrives just as a wait begins, Python handles it only after that wait. So no wait is longer than this.
+# The maximum length of a blocking wait. If a signal arrives just as a wait starts, Python doesn't handle it until the
+# wait ends.
 SIGNAL_S = 0.1
 
 
 class RequestFailed(Exception):
-    """The server refused a request, or did not answer it."""
+    """The server rejected a request or didn't respond."""
 
 
 @dataclass
 class Totals:
-    """What all devices have done so far. `body_bytes` counts both directions."""
+    """Running totals for all devices. `body_bytes` counts both directions."""
 
     answers: int = 0
     failures: int = 0
@@ -58,23 +59,23 @@ class Totals:
 
 @dataclass
 class Server:
-    """The server under load. `sources`: the IP addresses that its devices take in turn."""
+    """The server under load. `sources` yields the source IP address for each new device."""
 
     host: str
     port: int
     tls: ssl.SSLContext
     sources: Iterator[str]
     totals: Totals = field(default_factory=Totals)
-    # Since 0.5.0, the page asks for the thumbnails of a screen in one request.
+    # Since 0.5.0, the web app fetches a whole screen of thumbnails in one request.
     batches_thumbnails: bool = False
 
     def app(self, key: str) -> Device:
-        """Return a device that signs in with an access key, as a sync app does."""
+        """Return a device that authenticates with an access key, like a sync app."""
         credentials = base64.b64encode(f":{key}".encode()).decode()
         return Device(self, {"Authorization": f"Basic {credentials}"})
 
     def browser(self, token: str = "") -> Device:
-        """Return a device that shows the page. Without a session token, it belongs to a visitor."""
+        """Return a device that behaves like the web app. Without a session token, it's an anonymous visitor."""
         headers = {"Origin": f"https://{self.host}:{self.port}", "Sec-Fetch-Site": "same-origin"}
         if token:
             headers["Cookie"] = f"{COOKIE}={token}"
@@ -83,7 +84,10 @@ class Server:
 
 @dataclass(frozen=True)
 class Pace:
-    """A line of `mbit_s`, or an unlimited one if that is 0. Only the bytes from `start` to `end` of a body are slow."""
+    """A bandwidth limit of `mbit_s`, or no limit if that is 0.
+
+    Only the body's bytes from `start` to `end` are throttled.
+    """
 
     mbit_s: float = 0
     start: int = 0
@@ -91,7 +95,7 @@ class Pace:
     hangs_up_at_first_byte: bool = False
 
     def due_s(self, moved_bytes: int) -> float:
-        """Return how long the line needs for the first `moved_bytes` of a body."""
+        """Return how long the first `moved_bytes` of a body take at this pace."""
         if not self.mbit_s:
             return 0
         slow_bytes = max(0, min(moved_bytes, self.end) - self.start)
@@ -108,7 +112,7 @@ class Connection(NamedTuple):
 
 
 class Device:
-    """A client that keeps its connections, and opens another for each request that runs beside others."""
+    """A client that reuses its connections and opens an extra one for each concurrent request."""
 
     def __init__(self, server: Server, headers: Mapping[str, str]) -> None:
         self.server = server
@@ -117,7 +121,10 @@ class Device:
         self._idle: list[Connection] = []
 
     async def call(self, method: str, **request: object) -> Any:
-        """Call an RPC as the page does, and return its decoded answer. Raises: RequestFailed."""
+        """Call an RPC the way the web app does, and return the decoded response.
+
+        Raises: RequestFailed.
+        """
         body = json.dumps(request).encode()
         answer = await self.request("POST", f"/api/{method}", body, {"Content-Type": "application/json"})
         return json.loads(answer)
@@ -125,9 +132,11 @@ class Device:
     async def request(
         self, verb: str, target: str, body: bytes = b"", headers: Mapping[str, str] | None = None, pace: Pace = FAST
     ) -> bytes:
-        """Return the body of a successful answer.
+        """Send a request and return the body of its successful response.
 
-        `pace` applies to the request's body if there is one, and else to the answer's. Raises: RequestFailed.
+        `pace` applies to the request body if there is one, and otherwise to the response body.
+
+        Raises: RequestFailed.
         """
         all_headers = {**self._headers, "Content-Length": str(len(body)), **(headers or {})}
         totals = self.server.totals
@@ -144,11 +153,14 @@ class Device:
         return answer
 
     async def first_byte(self, target: str) -> None:
-        """Ask for a video as a player does, and hang up at its first byte. Raises: RequestFailed."""
+        """Request a video the way a player does, and disconnect after the first byte.
+
+        Raises: RequestFailed.
+        """
         await self.request("GET", target, headers={"Range": "bytes=0-"}, pace=Pace(hangs_up_at_first_byte=True))
 
     async def _exchange(self, head: h11.Request, body: bytes, pace: Pace) -> bytes:
-        """Send a request and read its answer. Keep the connection only if it can carry another request."""
+        """Send a request and read the response. Keep the connection only if it can be reused."""
         connection = self._idle.pop() if self._idle else await self._connect(pace)
         try:
             await self._send(connection, head, body, pace)
@@ -192,7 +204,7 @@ class Device:
             await writer.drain()
             self.server.totals.body_bytes += len(piece)
 
-        # A body with a Content-Length has no end mark, so this only advances the state of h11.
+        # A body with a Content-Length has no terminator, so this only advances h11's state.
         http.send(h11.EndOfMessage())
 
     async def _receive(self, connection: Connection, pace: Pace) -> bytes:
@@ -225,7 +237,10 @@ class Device:
 
 
 def run_load(load: Coroutine[object, object, T], call_inside: Callable[[Callable[[], T]], T]) -> T:
-    """Run a load in an event loop of its own, and cancel it at Ctrl-C. `call_inside` enters the devices' namespace."""
+    """Run a load in its own event loop, cancelling it on Ctrl-C.
+
+    `call_inside` runs a function in the devices' network namespace.
+    """
     interrupted = Future[None]()
 
     async def until_interrupted() -> T:
@@ -233,7 +248,7 @@ def run_load(load: Coroutine[object, object, T], call_inside: Callable[[Callable
         asyncio.wrap_future(interrupted).add_done_callback(lambda _: task.cancel())
         return await task
 
-    # `call_inside` waits for the load even after Ctrl-C, so it must not block the thread that gets the signal.
+    # `call_inside` keeps waiting for the load after Ctrl-C, so it mustn't block the thread that receives the signal.
     with ThreadPoolExecutor(1) as thread:
         try:
             running = thread.submit(call_inside, lambda: uvloop.run(until_interrupted()))

@@ -1,7 +1,7 @@
-"""Measure how much an idle family drive writes, and how long its data disks stay untouched.
+"""Measure how much an idle family server writes, and how long its data disks go without being accessed.
 
-The drive has SQLite, two nodes and the production defaults, and one device keeps listing a folder. Some minutes on the
-real clock show the steady writes. A day on a moved clock shows the hourly and daily work, and each touch of a disk.
+The server uses SQLite, two nodes and the production defaults, and one device keeps listing a folder. A few minutes of
+real time show the steady writes. A simulated day shows the hourly and daily tasks, and every disk access.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ POLL_INTERVAL_S = 30
 STEP_S = 300
 FILES_AT_ONCE = 50
 
-# A disk counts as spinning for this long after each touch.
+# How long a disk is assumed to keep spinning after each access.
 SPIN_DOWN_S = 1200
 
 
@@ -77,7 +77,7 @@ def measure(disk: Path, *, files: int, warm_up_s: int, seconds: int, steps: int)
         _wait(seconds, device.names)
         real_clock = _writes(cluster).a_day(before, seconds)
 
-        # The measured day begins nine hours later, so that it contains a whole window.
+        # Start the measured day nine hours later, so that it includes one complete daily window.
         for _ in range(steps // 4):
             idle_drive.live(cluster, 1.5 * STEP_S)
         device = cluster.login("family@example.org")
@@ -106,13 +106,14 @@ def _wait(seconds: int, poll: Callable[[], object]) -> None:
 
 
 def _pass_day(cluster: Cluster, steps: int, poll: Callable[[], object]) -> tuple[int, int]:
-    """Return how often the disks had to spin up, and for how many seconds they all stood still."""
+    """Simulate a day and return the number of spin-ups and the seconds for which all disks were spun down."""
     spin_ups = 0
     resting_s = 0
     untouched_s = SPIN_DOWN_S
     with contextlib.closing(idle_drive.DiskWatch(cluster)) as watch:
         for step in range(steps):
-            # The device's session ends after a day, which the real minutes of this run bring a little nearer.
+            # Stop polling early: the device's session expires after a day, and the real time that this run takes counts
+            # towards that.
             if step * STEP_S < DAY_S - 3600:
                 poll()
             idle_drive.live(cluster, STEP_S)
@@ -127,7 +128,7 @@ def _pass_day(cluster: Cluster, steps: int, poll: Callable[[], object]) -> tuple
 
 
 def _writes(cluster: Cluster) -> Writes:
-    """Return what gateway and nodes have sent to their disks so far, logs included, by the kernel's count."""
+    """Return what the gateway and nodes have written to disk, including logs, as counted by the kernel."""
     size_bytes = 0
     for program in cluster.programs.values():
         counters = dict(line.split(": ") for line in Path(f"/proc/{program.pid}/io").read_text().splitlines())

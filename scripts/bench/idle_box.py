@@ -1,7 +1,7 @@
-"""Measure what an idle box moves over its line, with the production defaults. It needs root.
+"""Measure the network traffic of an idle remote node with the production defaults. Requires root.
 
-One box stands behind NAT and serves through tunnels, and the other has an open port. Their routers count every IP
-packet in both directions, as a provider does. No file is uploaded or read while they count.
+One node is behind NAT and serves through tunnels, and the other has an open port. Their routers count every IP packet
+in both directions, as an internet provider would. No files are uploaded or read during the measurement.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ DAY_S = 86_400
 MONTH_DAYS = 30
 PROOF_S = ClusterSettings().proof_s
 
-# The headers of IPv4 and of TCP with timestamps. The rest of a packet is TLS.
+# The size of the IPv4 and TCP headers, with TCP timestamps. The rest of each packet is TLS.
 HEADER_BYTES = 52
 
 
 @dataclass(frozen=True)
 class Figure:
-    """The traffic of one box, in both directions together."""
+    """One remote node's total traffic in both directions."""
 
     way: str
     tls_bytes_a_day: int
@@ -48,7 +48,7 @@ class Figure:
 
     @property
     def line_bytes_a_month(self) -> float:
-        """Return the traffic of an idle box whose proofs all read a full chunk."""
+        """The monthly traffic of an idle remote node, assuming that every proof reads a full chunk."""
         proofs_a_day = DAY_S / PROOF_S
         return MONTH_DAYS * (self.line_bytes_a_day + proofs_a_day * self.line_bytes_a_proof)
 
@@ -61,7 +61,10 @@ class Figure:
 
 
 def measure(disk: Path, seconds: int) -> list[Figure]:
-    """Count for this many seconds. Connections are renewed every 300 s, so only a multiple of that is accurate."""
+    """Count traffic for `seconds`.
+
+    Connections are renewed every 300 s, so the result is only accurate for multiples of that.
+    """
     with (
         Internet() as internet,
         contextlib.closing(HomeCluster(disk, internet, quick=False, cluster_proof_s=PROOF_S)) as cluster,
@@ -88,7 +91,7 @@ def measure(disk: Path, seconds: int) -> list[Figure]:
 
 
 def _fill(cluster: HomeCluster) -> None:
-    """Give each box one full chunk and a backup, so that the next backup is an hour away."""
+    """Give each node one full chunk and a backup, so that the next backup isn't due for an hour."""
     cluster.enroll("bench@example.org").upload("chunk.bin", os.urandom(CHUNK_BYTES))
     done = cluster.run("admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), "backups", "--now")
     if done.returncode:
@@ -97,7 +100,10 @@ def _fill(cluster: HomeCluster) -> None:
 
 
 def _measure_proof(cluster: HomeCluster, node_id: str, host: Host) -> int:
-    """Make the last proof of a new box due, and return what it moved. The next one is then an hour away."""
+    """Trigger the last of a new node's initial proofs and return its traffic in bytes.
+
+    The next proof is then not due for an hour.
+    """
     its_row = f"node_id = '{node_id}'"
     before = host.traffic()
     due_at = int((time.time() - PROOF_S) * 1_000_000)

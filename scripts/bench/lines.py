@@ -1,4 +1,4 @@
-"""Measure transfers through the gateway when all three nodes are on slow, distant lines. It needs root."""
+"""Measure transfers through the gateway with all three nodes on slow, high-latency connections. Requires root."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Figure:
-    """`ratio`: of the transfer's speed to that of one node's line."""
+    """The result of one transfer. `ratio` is its speed relative to the bandwidth of a single node."""
 
     op: str
     mbit_s: float
@@ -37,7 +37,7 @@ class Figure:
 
 
 def measure(disk: Path, cases: Sequence[tuple[float, int]], round_trip_ms: int) -> list[Figure]:
-    """Send a file up and down for each case, which is the Mbit/s of each line and the size of the file."""
+    """Upload and download a file for each case, given as (Mbit/s per node, file size)."""
     figures = []
     with (
         Internet() as internet,

@@ -1,4 +1,4 @@
-"""Watch from outside how far the change log lags, and how many bytes of backups a node receives."""
+"""Monitor the change log's lag, and the backup traffic that a node receives, from outside the gateway."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ FINISHED_BACKUP = (
 
 
 class Received:
-    """Adds up the pieces that appear in a node's folder. A merge deletes them again, so `look` must be called often."""
+    """Adds up the sizes of the backup pieces that appear in a node's folder.
+
+    Merging deletes pieces, so `look` must be called frequently.
+    """
 
     def __init__(self, node_folder: Path) -> None:
         self._folder = node_folder / "ff"
@@ -33,7 +36,7 @@ class Received:
         self._earlier_bytes = self.look()
 
     def look(self) -> int:
-        """Return the bytes that have arrived since the beginning."""
+        """Scan the folder and return the bytes received since this object was created."""
         for path in self._folder.glob("*"):
             if is_piece(path.name):
                 with suppress(FileNotFoundError):
@@ -43,7 +46,7 @@ class Received:
 
 @contextmanager
 def watching(cluster: Cluster, node_folder: Path) -> Iterator[dict[str, float]]:
-    """Yield figures, which are complete after the block: the greatest age of an unsent change, and the traffic."""
+    """Yield a dict with the maximum age of an unsent change and the log traffic, complete after the block."""
     cluster.wait(lambda: cluster.rows(FINISHED_BACKUP), 120, "the first backup")
     figures = {"log_lag_s": 0.0}
     received = Received(node_folder)

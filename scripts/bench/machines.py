@@ -1,4 +1,4 @@
-"""Lay out the machines of a deployment as network namespaces, and run programs on them. None has a way out."""
+"""Simulate a deployment's machines with network namespaces and run programs on them, with no outside access."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import psutil
 from bench.ops import NODES, SETTINGS
 
 # isort: split
-# Only now is the folder of the tests on the path.
+# The tests folder is only on `sys.path` after the imports above.
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import HERE, certify
 from cloudgrpc.trust.identity import THE_GATEWAY
@@ -32,7 +32,7 @@ COMMAND_S = 150.0
 
 
 class Site:
-    """A front machine, three for storage, and a client. `closing` ends all that runs on them."""
+    """A front machine, three storage machines and a client. Closing `closing_all` stops everything on them."""
 
     def __init__(self, folder: Path, closing_all: ExitStack) -> None:
         self.folder = folder
@@ -43,11 +43,11 @@ class Site:
         self.front = cluster.hosts["gateway"]
         self.storage = [self.internet.host() for _ in range(NODES)]
         self.client = self.internet.host()
-        # The peers present the gateway's certificate, so all handshakes cost the same.
+        # The other storage systems use the gateway's certificate, so that all TLS handshakes cost the same.
         credentials = Credentials(cluster.certs, THE_GATEWAY)
         certify(cluster.authority, credentials, [*HERE, *(host.address for host in (self.front, *self.storage))])
         self.certs = folder / "certs"
-        # MinIO expects these names.
+        # MinIO expects these file names.
         self.certificate = self.certs / "public.crt"
         self.key = self.certs / "private.key"
         (self.certs / "CAs").mkdir(parents=True)
@@ -56,7 +56,7 @@ class Site:
         self.key.write_bytes(credentials.tls.key)
 
     def serve(self, host: Host, name: str, words: Iterable[object], env: Mapping[str, str] | None = None) -> int:
-        """Start a server in a new folder of this name, and return its process ID."""
+        """Start a server in a new folder called `name` and return its process ID."""
         home = self.folder / name
         home.mkdir()
         command = [*host.inside.prefix, *map(str, words)]
@@ -68,7 +68,10 @@ class Site:
         return server.pid
 
     def run(self, host: Host, words: Iterable[object], env: Mapping[str, str] | None = None, text: str = "") -> str:
-        """Run a command with `text` as its input, and return its output. Raises: RuntimeError, TimeoutExpired."""
+        """Run a command with `text` as its input and return its output.
+
+        Raises: RuntimeError, TimeoutExpired.
+        """
         command = [*host.inside.prefix, *map(str, words)]
         done = subprocess.run(
             command,
@@ -88,12 +91,12 @@ class Site:
         self.run(host, ["curl", "-q", "-fsS", "--no-progress-meter", "--cacert", self.cluster.ca, *words])
 
     def _environment(self, env: Mapping[str, str] | None) -> dict[str, str]:
-        """Leave out the developer's proxies and credentials."""
+        """Build a minimal environment without the developer's proxies and credentials."""
         return {"PATH": search_path(), "HOME": str(self.folder), "TMPDIR": str(self.folder), **(env or {})}
 
 
 class Stopwatch:
-    """Measure the time of a block, and the CPU seconds that servers and ended clients spend in it."""
+    """Measures a block's elapsed time, and the CPU time of the servers and of clients that exit during it."""
 
     seconds = 0.0
     servers_cpu_s = 0.0

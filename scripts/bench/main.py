@@ -1,6 +1,7 @@
-"""`python3 scripts/bench.py`: measures CloudGrpc as it is deployed, beside SeaweedFS and MinIO.
+"""Benchmark a realistic CloudGrpc deployment against SeaweedFS and MinIO.
 
-It reads /proc, so it runs on Linux only. docs/running/performance.md explains the options and what each part needs.
+Run it with `python3 scripts/bench.py`. It reads /proc, so it only works on Linux. docs/running/performance.md explains
+the options and what each part needs.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ UNITS = {"": 1, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 STEP_BYTES = 32 << 20
 MEMORY = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
 
-# These are the parts of the main table.
+# The parts of the main table.
 PARTS = ("near", "peers", "zip", "far")
 
 CROWD_PARTS = ("evening", "units", "home")
@@ -41,7 +42,7 @@ DEFAULT_BASELINES = {"crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RE
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600
 
-# More gateways would use up PostgreSQL's default of 100 connections.
+# More gateways would exhaust PostgreSQL's default limit of 100 connections.
 MAX_GATEWAYS = 4
 
 
@@ -108,7 +109,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def arguments(words: list[str]) -> argparse.Namespace:
-    """Return the options, with the benchmark's own size for each quantity that no flag sets."""
+    """Parse the command line, using the benchmark's default for any size that isn't set by a flag."""
     parser = build_parser()
     options = parser.parse_args(words)
     if (options.accounts or 0) > MAX_ACCOUNTS or (options.seconds or 0) > MAX_SECONDS:
@@ -141,10 +142,10 @@ def arguments(words: list[str]) -> argparse.Namespace:
 
 
 def default_disk() -> Path:
-    """Return /var/tmp if it exists, else the system's folder for temporary files.
+    """Return /var/tmp if it exists, or the system's temporary folder otherwise.
 
-    On many machines, the folder for temporary files is in memory. Flushing costs nothing there, so the results would be
-    too good.
+    On many machines the temporary folder is in memory, where flushing is free, so the results would be unrealistically
+    good.
     """
     lasting = Path("/var/tmp")  # noqa: S108 - only a private folder is created in it
     return lasting if lasting.is_dir() else Path(tempfile.gettempdir())
@@ -163,7 +164,7 @@ def main(words: list[str]) -> int:
 
 
 def transfers(options: argparse.Namespace) -> int:
-    # Each round stores its file twice, in up to three ways. Small files occupy whole disk blocks.
+    # Each round stores two copies of its file, using up to three methods. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
     needed = 1 << 30 if options.only == "photos" else (size * 6 + count * 131_072) * options.rounds
@@ -318,7 +319,7 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
     return refuse("\n".join(results.failures)) if results.failures else 0
 
 
-# Each benchmark also needs its sizes in sizes.py. The tests run all that are listed here.
+# Each benchmark also needs an entry in sizes.py. The tests run every benchmark listed here.
 BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     MAIN_TABLE: transfers,
     "crowd": measure_crowd,

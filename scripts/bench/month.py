@@ -1,7 +1,7 @@
-"""Simulate a seller's month on a real gateway with a moved clock, and count the payments that need her.
+"""Simulate a seller's month on a real gateway with a fake clock, and count the payments that need manual review.
 
-She has one M-Pesa number, whose SMS her phone forwards, and has turned on automatic confirmations with the default
-caps. Each customer pays once. The shares below are assumptions: no real shop was observed.
+The seller has one M-Pesa number, whose SMS messages their phone forwards, and has enabled automatic confirmation with
+the default caps. Each customer pays once. The probabilities below are assumptions, not observations of a real shop.
 """
 
 from __future__ import annotations
@@ -32,7 +32,8 @@ SEED = 1
 PRICE = 150
 TIER = {"tier_id": "month", "name": "Month", "storage_mb": 1, "price_xaf": PRICE, "days": 30}
 
-# A day has four periods. The seller looks at her console after every second one, and sends money away once a week.
+# Each day has four periods. The seller checks the admin console after every second period, and transfers money out once
+# a week.
 PERIODS_PER_DAY = 4
 PERIOD_S = 86_400 // PERIODS_PER_DAY
 SENDING_FEE = 33
@@ -46,7 +47,7 @@ SHARE_OF_REPEATED_SMS = 0.05
 WITHIN = "within M-Pesa"
 ACROSS = "from Airtel"
 
-# Customers claim in these ways, with these percentages.
+# The ways in which customers claim a payment, and the percentage who use each.
 CLAIMS = {
     WITHIN: {"right ID": 97, "typo": 3},
     ACROSS: {"whole SMS": 50, "Airtel's ID": 40, "no ID": 10},
@@ -58,7 +59,7 @@ class Sale:
     network: str
     transaction_id: str
     amount: int
-    # This is what would make the payment need the seller.
+    # The reason why this payment would need manual review.
     cause: str
     is_served_at_once: bool
     has_needed_seller: bool = False
@@ -69,7 +70,7 @@ class Figure:
     network: str
     payments: int
     served_at_once: int
-    # These payments needed the seller, by cause.
+    # The number of payments that needed manual review, by cause.
     needed: dict[str, int]
 
     def __str__(self) -> str:
@@ -168,7 +169,7 @@ class Month:
         return texts[way]
 
     def _forward(self, text: str) -> bool:
-        """Let the phone deliver an SMS now, later or twice. Return False if it never does."""
+        """Forward an SMS from the phone, possibly late or twice. Return False if it's lost."""
         if self._happens(SHARE_OF_LOST_SMS):
             return False
         is_late = self._happens(SHARE_OF_LATE_SMS)
@@ -185,7 +186,7 @@ class Month:
             raise AssertionError(f"a forwarded SMS got the status {status}")
 
     def _decide_claims(self) -> None:
-        """Confirm the oldest claim until none is left. Each confirmation may release later ones."""
+        """Confirm claims, oldest first, until none are left. Each confirmation may release later claims."""
         while claims := self._cluster.admin.ListClaims(pb.ListClaimsRequest(admin_key=self._key)).claims:
             oldest = claims[0]
             sale = self._sales[oldest.payment.payment_id]

@@ -1,6 +1,6 @@
-"""Run a cluster over loopback, and measure the time, CPU time and memory of transfers through its gateway.
+"""Run a cluster over loopback and measure the duration, CPU time and memory of transfers through its gateway.
 
-Memory is the peak of a process (VmHWM) minus its size just after the start.
+Memory is a process's peak size (VmHWM) minus its size just after start-up.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ COPIES = 2
 NODES = 3
 SMALL_BYTES = 4 << 10
 
-# The capacity is large, so that neither a quota nor a node limits the benchmark.
+# Large enough that neither a quota nor a node's capacity limits the benchmark.
 CAPACITY_MB = 1_000_000
 
 SETTINGS: dict[str, Any] = {
@@ -46,13 +46,13 @@ SETTINGS: dict[str, Any] = {
     "drive_new_account_mb": CAPACITY_MB // COPIES,
 }
 
-# The keys are "client", "gateway" and "nodes".
+# Keyed by "client", "gateway" and "nodes".
 Cost = dict[str, float]
 
 
 @dataclass(frozen=True)
 class Row:
-    """The medians of all rounds, and the highest growth of memory."""
+    """The medians across all rounds, and the largest memory growth."""
 
     op: str
     mib_s: float
@@ -70,7 +70,7 @@ class Sample:
 
 
 class Meter:
-    """Measures the CPU time and the memory of the gateway and the nodes."""
+    """Measures the CPU time and memory of the gateway and the nodes."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._pids = {name: program.pid for name, program in cluster.programs.items()}
@@ -78,7 +78,7 @@ class Meter:
 
     @contextmanager
     def measuring(self) -> Iterator[tuple[Cost, Cost]]:
-        """Yield two empty dictionaries: CPU seconds, and memory growth in MiB. They are filled when the block ends."""
+        """Yield dicts for CPU seconds and memory growth in MiB, which are filled in when the block exits."""
         before = self._cpu()
         cpu_s: Cost = {}
         growth: Cost = {}
@@ -88,7 +88,7 @@ class Meter:
         gateway = spent.pop("gateway")
         nodes = sum(spent.values())
         cpu_s.update(gateway=gateway, nodes=nodes)
-        # For the nodes, take the highest value, because each single node must stay small.
+        # Report the maximum across the nodes, because each individual node must stay small.
         growth.update(gateway=grown.pop("gateway"), nodes=max(grown.values()))
 
     def _cpu(self) -> dict[str, float]:
@@ -105,12 +105,12 @@ class Bench:
         self._meter = Meter(cluster)
 
     def start_afresh(self) -> None:
-        """Restart all processes, so that the memory of earlier measurements does not count for the next row."""
+        """Restart all processes, so that memory used by earlier measurements doesn't affect the next one."""
         self.cluster.restart()
         self._meter = Meter(self.cluster)
 
     def run_clients(self, works: Sequence[Sequence[object]]) -> tuple[Sample, list[dict[str, Any]]]:
-        """Run several clients at the same time. The measured time ends when the last one has finished."""
+        """Run several clients concurrently, measuring until the last one finishes."""
         clients = [self._client(work) for work in works]
         try:
             with self._meter.measuring() as (cpu_s, growth):
@@ -126,7 +126,7 @@ class Bench:
         return Sample(seconds, {"client": client_cpu_s, **cpu_s}, dict(growth)), answers
 
     def _client(self, work: Sequence[object]) -> subprocess.Popen[str]:
-        """Start a client process, and wait until it has imported its modules. It then waits for the signal to begin."""
+        """Start a client process and wait until it has finished its imports and is ready for the start signal."""
         role, *rest = map(str, work)
         command = [sys.executable, str(ROOT / "scripts" / "bench" / "client.py"), role]
         client = subprocess.Popen(
@@ -134,7 +134,8 @@ class Bench:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            # These rows measure the gateway, to which rounds send the same file.
+            # Disable direct transfers to measure the gateway, and deduplication because every round sends the same
+            # file.
             env=self.cluster.environment(direct=0, deduplicate=0),
         )
         _expect(client, "ready")
@@ -143,9 +144,9 @@ class Bench:
 
 @contextmanager
 def running(disk: Path, **settings: Any) -> Iterator[Bench]:
-    """Yield a benchmark with a running cluster and a user. Stop the cluster at the end.
+    """Yield a `Bench` with a running cluster and a user, and stop the cluster afterwards.
 
-    `disk`: where the nodes store their chunks.
+    The nodes store their chunks in `disk`.
     """
     cluster = Cluster(disk, nodes=NODES, capacity_gb=CAPACITY_MB // 1024, as_deployed=True, **SETTINGS, **settings)
     try:
@@ -169,7 +170,7 @@ def row_of(op: str, size: int, samples: Sequence[Sample]) -> Row:
 
 
 def random_file(path: Path, size: int) -> Path:
-    """Write a file of random bytes, because compression on the way would improve the result otherwise."""
+    """Write a file of random bytes, so that compression can't inflate the results."""
     with path.open("wb") as file:
         for start in range(0, size, MIB):
             file.write(os.urandom(min(MIB, size - start)))
@@ -177,7 +178,10 @@ def random_file(path: Path, size: int) -> Path:
 
 
 def check_arrived(target: Path, source: Path) -> None:
-    """Compare the sizes of two files or folders. Raises: RuntimeError."""
+    """Check that two files or folders have the same total size.
+
+    Raises: RuntimeError.
+    """
     arrived, sent = (
         sum(path.stat().st_size for path in (top, *top.rglob("*")) if path.is_file()) for top in (target, source)
     )
@@ -190,7 +194,7 @@ def _per_gib(cpu_s: Cost, size: int) -> Cost:
 
 
 def _status(pid: int, key: str) -> int:
-    """Return a value of /proc/PID/status in KiB."""
+    """Return a value from /proc/PID/status, in KiB."""
     lines = Path(f"/proc/{pid}/status").read_text(encoding="ascii", errors="replace").splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith(f"{key}:"))
 

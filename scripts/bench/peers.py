@@ -1,4 +1,4 @@
-"""Run what CloudGrpc is compared with on the machines of a site: SeaweedFS, MinIO, and nginx for curl."""
+"""Run the systems that CloudGrpc is compared with on a site's machines: SeaweedFS, MinIO, and nginx for curl."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ SECRET = secrets.token_hex(16)
 KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
 START_S = 45.0
 
-# This many small files are transferred at once.
+# The number of small files transferred concurrently.
 AT_ONCE = 16
 
 
 class ObjectStore:
-    """An S3 server with curl as its client, which hashes nothing and so leaves the most CPU time to the servers."""
+    """An S3 server accessed with curl, which does no hashing and so leaves the most CPU time for the servers."""
 
     def __init__(self, site: Site, url: str, pids: list[int]) -> None:
         self.pids = pids
@@ -56,7 +56,10 @@ class ObjectStore:
 
 
 def seaweedfs(site: Site) -> ObjectStore:
-    """Start master, filer and S3 in front, and three volume servers. Only the client's connection has TLS."""
+    """Start a master, filer and S3 endpoint on the front machine, plus three volume servers.
+
+    Only the client's connection uses TLS.
+    """
     front = site.front.address
     master = f"-master={site.front.address}:9333"
     words = ["weed", "master", f"-ip={front}", "-mdir=.", "-peers=none", "-defaultReplication=001", "-telemetry=false"]
@@ -74,11 +77,11 @@ def seaweedfs(site: Site) -> ObjectStore:
 
 
 def minio(site: Site) -> ObjectStore:
-    """Start three servers with one parity shard, which survives the loss of one machine as two copies do."""
+    """Start three servers with one parity shard, which, like two replicas, survives losing one machine."""
     drives = [f"https://{host.address}:9000{site.folder}/minio{n}/drive" for n, host in enumerate(site.storage)]
     env = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_STORAGE_CLASS_STANDARD": "EC:1"}
     env |= dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off")
-    # This lets MinIO use drives on the system's disk.
+    # Allow MinIO to use drives on the system disk.
     env["MINIO_CI_CD"] = "on"
     words = ["minio", "server", "--certs-dir", site.certs, *drives]
     pids = [site.serve(host, f"minio{number}", words, env) for number, host in enumerate(site.storage)]
@@ -86,7 +89,7 @@ def minio(site: Site) -> ObjectStore:
 
 
 def nginx(site: Site) -> str:
-    """Start a server in front that stores and sends plain files, and return its address."""
+    """Start a plain file server for uploads and downloads on the front machine, and return its URL."""
     kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     settings = site.folder / "nginx.conf"
     settings.write_text(

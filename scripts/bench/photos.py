@@ -1,4 +1,4 @@
-"""Measure what photos cost: the server's CPU time, and the bytes on a phone's line."""
+"""Measure the cost of photos in server CPU time and in a phone's data usage."""
 
 from __future__ import annotations
 
@@ -55,13 +55,13 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure
 
 
 def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]:
-    """Let the backlog make the previews of camera photos, and list a folder meanwhile."""
+    """Measure background preview generation for camera photos while repeatedly listing a folder."""
     user = bench.user
     cluster = bench.cluster
     photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN, orientation=6)
     folder = user.mkdir("camera")
     file_ids = [user.upload(f"{number}.bin", photo, folder=folder).file_id for number in range(count)]
-    # The first photo starts the worker, which stays for all that follow.
+    # The first photo starts the worker, which keeps running for the rest.
     user.upload("first.jpg", photo)
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'ready'"))
     servers = [psutil.Process(program.pid) for program in cluster.programs.values()]
@@ -71,11 +71,11 @@ def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]
         _list_while(browser, lambda: time.monotonic() < idle_from + idle_period_s)
         began = time.monotonic()
         idle_s = _cpu_s(servers) - before_s
-        # The files become photos only now, so that their upload is not measured.
+        # Only now rename the files to .jpg, so that their upload isn't measured.
         for number, file_id in enumerate(file_ids):
             user.move(file_id, folder, f"{number}.jpg")
         calls_s = _list_while(browser, lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"))
-        # Less what the servers and these calls take anyway.
+        # Subtract the baseline cost of the servers and the listing requests.
         spent_s = _cpu_s(servers) - before_s - idle_s * (time.monotonic() - idle_from) / (began - idle_from)
         yield Figure("a photo's previews: CPU-s of all servers", spent_s / count, 0.3)
         yield Figure("a photo's previews: small call meanwhile, median, ms", median(calls_s) * 1000, 50)
@@ -86,13 +86,16 @@ def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]
 
 
 def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iterator[Figure]:
-    """Back up photos that the drive has. The first time needs their digests, because they came by another way."""
+    """Measure backing up photos that are already in the user's drive.
+
+    The photos were uploaded another way, so the first backup has to compute their digests.
+    """
     camera.mkdir()
     scene = media_files.jpeg()
     photos = [scene + bytes(number) for number in range(count)]
     for number, photo in enumerate(photos):
         (camera / f"IMG_{number:05}.jpg").write_bytes(photo)
-    # With this ending, the photos get no previews.
+    # Files with this extension don't get previews.
     renamed = [small_file(f"{number}.bin", photo) for number, photo in enumerate(photos)]
     for start in range(0, count, BATCH_FILES):
         user.upload_small(*renamed[start : start + BATCH_FILES])
@@ -121,7 +124,7 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
 
 
 def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[float]:
-    """Return the seconds that each call took. There is at least one call."""
+    """List a folder at least once, repeating while `is_running`, and return each request's duration."""
     calls_s: list[float] = []
     while not calls_s or is_running():
         began = time.monotonic()
@@ -132,9 +135,10 @@ def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[floa
 
 
 def first_screens(bench: Bench, chromium: Chromium, distinct_photos: int, steps: int) -> Iterator[Figure]:
-    """Open Photos with an empty cache. The drive holds copies of a few photos, spread over five years.
+    """Measure opening Photos with an empty cache.
 
-    Their number grows tenfold in each step, and the last two steps are measured.
+    The drive contains copies of a few photos, dated across five years. The number of photos grows tenfold at each step,
+    and the last two steps are measured.
     """
     user = bench.user
     cluster = bench.cluster
@@ -181,14 +185,14 @@ def looking(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
         tab.link("camera.jpg").tap()
         tab.page.wait_for_function(ALL_SHOWN, arg=".frame img")
         yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: seconds", time.monotonic() - began)
-        # The wait lets the viewer fetch whatever else it wants.
+        # Give the viewer time to make any further requests.
         tab.page.wait_for_timeout(2000)
         yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: kB", sum(received) / 1000, 200)
 
 
 @contextmanager
 def _phone(chromium: Chromium, bench: Bench) -> Iterator[tuple[Tab, list[int]]]:
-    """Yield a slow phone on a slow line, and the sizes of what it receives, without the page's own files."""
+    """Yield a slow phone on a slow connection, and the sizes of its responses excluding the web app's files."""
     tab = Tab(chromium, bench.cluster, "phone", service_workers="block", bypass_csp=True)
     received = list[int]()
     of_page = set[str]()
@@ -211,5 +215,5 @@ def _phone(chromium: Chromium, bench: Bench) -> Iterator[tuple[Tab, list[int]]]:
 
 
 def _cpu_s(servers: list[psutil.Process]) -> float:
-    """Return the CPU time of these processes, of their workers, and of all their children that have ended."""
+    """Return the CPU time of these processes, their workers and all their finished children."""
     return sum(sum(one.cpu_times()[:4]) for server in servers for one in (server, *server.children()))

@@ -1,6 +1,6 @@
-"""Unpack an earlier commit for a comparison, and give each checkout only the settings that it knows.
+"""Unpack an earlier commit to benchmark against, and give each checkout only the settings it supports.
 
-The program refuses to start with an unknown setting, and the tests' clusters use the newest ones.
+CloudGrpc won't start with an unknown setting, and the test clusters use the newest settings.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-# This program runs in the checkout, and prints each of its settings as section_key.
+# A script that runs in the checkout and prints each of its settings as section_key.
 PRINT_SETTINGS = """
 from cloudgrpc.config import Config
 
@@ -34,26 +34,26 @@ def has_commit(commit: str) -> bool:
 
 
 def unpack(commit: str, folder: Path) -> None:
-    """Write the files of a commit into a new folder. Raises: CalledProcessError."""
+    """Extract a commit's files into a new folder. Raises: CalledProcessError."""
     archive = subprocess.check_output(["git", "-C", str(environment.ROOT), "archive", "--end-of-options", commit])
     folder.mkdir()
     subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
 
 
 def version(checkout: Path) -> tuple[int, ...]:
-    """Return the major and minor number of the program in this checkout."""
+    """Return the checkout's major and minor version numbers."""
     project = tomllib.loads((checkout / "pyproject.toml").read_text())["project"]
     major, minor, *_ = project["version"].split(".")
     return int(major), int(minor)
 
 
 def runs_several_gateways(checkout: Path) -> bool:
-    """Return whether the program in this checkout can run several gateways on one server."""
+    """Return whether the checkout can run several gateway processes on one server."""
     return "gateway_processes" in _setting_names(checkout)
 
 
 def known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, object]:
-    """Return the settings that the program in this checkout knows."""
+    """Filter `settings` down to those that the checkout supports."""
     names = _setting_names(checkout)
     return {name: value for name, value in settings.items() if name in names}
 

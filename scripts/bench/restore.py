@@ -1,6 +1,6 @@
-"""Compare the CPU time of a restore with that of an earlier release, on both engines.
+"""Compare the CPU time of a restore against an earlier release, on both database engines.
 
-The baseline writes the backup, because it couldn't read a newer one. Each restore runs in a process of its own.
+The baseline release writes the backup, because it couldn't read a newer one. Each restore runs in its own process.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 WORKER = Path(__file__).with_name("restore_worker.py")
 MB = 1_000_000
-# The aim for SQLite's CPU time, as a share of 0.6.0's at 200,000 files.
+# The target CPU time on SQLite, as a fraction of 0.6.0's time with 200,000 files.
 SQLITE_AIM = 1 / 3
 
 
@@ -73,7 +73,7 @@ def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | No
 
 
 def _restore_on_new_postgres(checkout: Path, backup: Path, disk: Path) -> RestoreRun:
-    """Start a server for one restore, so that vacuuming after an earlier one doesn't count."""
+    """Restore on a fresh server, so that vacuuming after an earlier restore isn't counted."""
     with ExitStack() as cleanup:
         return _restore(checkout, backup, disk, DeployedPostgres.started(cleanup).fresh_database())
 
@@ -87,7 +87,7 @@ def _restore(checkout: Path, backup: Path, disk: Path, database: Database | None
 def _run_worker(checkout: Path, action: str, backup: Path, disk: Path, argument: str) -> str:
     folder = disk / "data"
     folder.mkdir()
-    # Without -P, the modules beside the worker would hide others of the same name.
+    # Without -P, the modules next to the worker would shadow others with the same name.
     command = [sys.executable, "-P", str(WORKER), action, str(backup), str(folder), argument]
     variables = {"PYTHONPATH": f"{checkout}:{checkout / 'tests'}", "SQLITE_TMPDIR": str(folder)}
     printed = subprocess.check_output(command, env=variables, text=True)

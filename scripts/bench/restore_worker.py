@@ -59,7 +59,7 @@ def restore_backup(path: Path, folder: Path, settings: config.Database) -> dict[
 
 
 def _read_peak_bytes() -> int:
-    """Return this process's peak memory. The value of `getrusage` would include the parent's from before `exec`."""
+    """Return this process's peak memory. `getrusage` would include the parent's peak from before `exec`."""
     status = dict(line.split(":", 1) for line in Path("/proc/self/status").read_text().splitlines())
     return int(status["VmHWM"].split()[0]) * 1024
 

@@ -1,4 +1,4 @@
-"""Collect the measurements of a deployment, and print them as the table of the manual."""
+"""Collect the benchmark results for a deployment, and format them as the table in the manual."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ COLUMNS = (OURS, SEAWEEDFS, MINIO)
 
 @dataclass(frozen=True)
 class Row:
-    """`aim`: for the ratio of our figure to the best other one. `is_cost`: less is better."""
+    """A row of the results table.
+
+    `aim` is the target ratio of our result to the best other result. `is_cost` means that lower is better.
+    """
 
     title: str
     digits: int
@@ -57,7 +60,7 @@ class Results:
 
     @contextmanager
     def attempt(self, what: str) -> Iterator[None]:
-        """Record a failure of the block instead of raising it, so that it costs no other figure."""
+        """Record an exception from the block instead of raising it, so that the other measurements still run."""
         try:
             yield
         except Exception as error:  # noqa: BLE001 - whatever a peer or a browser does
@@ -65,7 +68,7 @@ class Results:
             environment.say(f"  failed: {self.failures[-1]}")
 
     def figures(self, rows: Collection[str] = ROWS) -> dict[str, dict[str, float]]:
-        """Return by row and system the median of the rounds."""
+        """Return the median of the rounds, keyed by row and then by system."""
         figures: dict[str, dict[str, float]] = {row: {} for row in rows}
         for (row, system), values in self._rounds.items():
             if row in rows:

@@ -1,6 +1,6 @@
-"""Measure one gateway against two on PostgreSQL, and on both engines the upkeep of many files and their views.
+"""Compare one gateway with two on PostgreSQL, and measure maintenance and views with many files on both engines.
 
-The files of the last two parts exist only as generated rows. The tests' PostgreSQL does not flush its commits.
+For maintenance and views, the files exist only as generated rows. The test PostgreSQL server doesn't flush its commits.
 """
 
 from __future__ import annotations
@@ -56,8 +56,8 @@ NODES = 3
 COPIES = 2
 USERS = 8
 
-# The CPU time is read this often, because a connection to PostgreSQL may end during long work, and take its time with
-# it.
+# The interval between CPU time samples. A PostgreSQL connection may close during a long task, and its CPU time can't be
+# read after that.
 LOOK_S = 10
 
 SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
@@ -68,7 +68,7 @@ SETTINGS: dict[str, Any] = {
     "limits_calls_per_second": 1_000_000,
     "limits_peer_calls_per_second": 1_000_000,
 }
-# The default intervals, but nothing that would notice that no node has the generated chunks, and no backups.
+# The default intervals, but without backups or any check that would notice the generated chunks aren't on any node.
 UPKEEP: dict[str, Any] = {
     "cluster_offline_after_s": 600,
     "upkeep_inventory_s": 1_000_000,
@@ -79,7 +79,7 @@ UPKEEP: dict[str, Any] = {
 
 @dataclass(frozen=True)
 class Scale:
-    """Three tables, each by the headings of its columns. The table of a part that was not measured is empty."""
+    """Three result tables, each keyed by column heading. A table is empty if its part wasn't measured."""
 
     gateways: dict[str, Figures]
     metadata: dict[str, Figures]
@@ -90,7 +90,7 @@ class Scale:
 
 
 def measure(disk: Path, options: argparse.Namespace) -> Scale:
-    """Run each kind of load. Then measure upkeep with a tenth of the generated files and with all, and the views."""
+    """Run each kind of load, then measure maintenance (with 10% and 100% of the files) and the views."""
     with ExitStack() as cleanup:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
         cleanup.callback(server.stop)
@@ -134,7 +134,7 @@ def _loads(users: list[User], options: argparse.Namespace) -> Figures:
     for at_once in options.transfers_at_once:
         loads.append((f"uploads of {size_mib} MiB", "MiB", at_once, lambda user: user.upload(str(next(names)), data)))
         loads.append((f"downloads of {size_mib} MiB", "MiB", at_once, lambda user: user.download(stored[user.email])))
-    # This first load opens the connections to the database.
+    # Warm up, to open the database connections.
     _load(users, 16, lambda user: user.ls(), 0)
     figures = {}
     for name, unit, at_once, work in loads:
@@ -146,7 +146,7 @@ def _loads(users: list[User], options: argparse.Namespace) -> Figures:
 
 
 def _load(users: list[User], at_once: int, work: Callable[[User], object], seconds: float) -> tuple[float, float]:
-    """Return the calls a second, and the gateways' CPU milliseconds for each."""
+    """Return the requests per second, and the gateways' CPU milliseconds per request."""
     gateways = {psutil.Process(user.cluster.gateway.pid) for user in users}
 
     def cpu_s() -> float:
@@ -187,7 +187,7 @@ def _metadata(folder: Path, place: Database | None, options: argparse.Namespace)
 def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
     say(f"generating the rows of {end:,} files …")
     database.call(generated.files, account_id, first, end, NODES)
-    # The tallies are emptied, as they are after an upgrade or a restore.
+    # Clear the tallies, as after an upgrade or a restore.
     for table in ("audit_range", "range_tally", "total_tally"):
         _sql(database, f"DELETE FROM {table}")  # noqa: S608 - our own tables
     if db.is_postgres():
@@ -198,7 +198,7 @@ def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
 
 
 def _of_database(database: db.Database, files: int, repair_batches: int) -> Figures:
-    """Measure the parts of upkeep that would need nodes with the chunks."""
+    """Measure the maintenance tasks that would otherwise need nodes that really store the chunks."""
     say("measuring the audit, repair and inventories …")
     figures = {
         "first count of all, CPU s": _cpu_of(database, lambda: asyncio.run(ChunkAudit(database, COPIES).round()))
@@ -219,7 +219,7 @@ def _of_database(database: db.Database, files: int, repair_batches: int) -> Figu
 
 
 def _repair_s(database: db.Database) -> float:
-    """Return the CPU time to find a batch of node1's chunks, and to count their ranges again."""
+    """Return the CPU time needed to find a batch of node1's chunks and recount their ranges."""
 
     async def batch() -> None:
         survey = await database.read(spread.look, COPIES, 0)
@@ -231,7 +231,7 @@ def _repair_s(database: db.Database) -> float:
 
 
 def _inventory_s(database: db.Database) -> float:
-    """Return the CPU time to compare all pages of a node that has its chunks."""
+    """Return the CPU time needed to compare every inventory page of a node that has all its chunks."""
     found = _sql(database, "SELECT chunk_id FROM copy WHERE node_id = 'node1' ORDER BY chunk_id")
     ids = ["", *(chunk_id for (chunk_id,) in found)]
 
@@ -252,7 +252,7 @@ def _of_gateway(cluster: Cluster, options: argparse.Namespace) -> Figures:
     status = partial(cluster.admin.GetSystemStatus, pb.SystemStatusRequest(admin_key=admin_key(cluster)))
     status(wait_for_ready=True)
 
-    # The first round of upkeep compiles its queries.
+    # Wait for the first maintenance run, which compiles its queries.
     time.sleep(options.warm_up_s)
 
     def serving() -> list[int]:
@@ -271,12 +271,12 @@ def _of_gateway(cluster: Cluster, options: argparse.Namespace) -> Figures:
 
 
 def _views(engine: str, settings: config.Database, disk: Path, options: argparse.Namespace) -> dict[str, Figures]:
-    """Measure the searches and views of one account's photos, as waiting time and as CPU time."""
+    """Measure the latency and CPU time of searching and viewing one account's photos."""
     waited: Figures = {}
     computed: Figures = {}
     with sealing_with(MASTER_KEYS), opened(settings, disk) as meta:
         for name, call in views.calls(meta, options.rows):
-            # The first call compiles its queries.
+            # Warm up: the first call compiles its queries.
             call()
             seconds: list[float] = []
             cpu_s = _cpu_of(meta.database, partial(_time_calls, call, options.view_calls, seconds))
@@ -291,14 +291,14 @@ def _time_calls(call: Callable[[], object], call_count: int, seconds: list[float
 
 
 def _cpu_of(database: db.Database, work: Callable[[], object]) -> float:
-    """Return the CPU seconds of work in this process, with those of PostgreSQL."""
+    """Return the CPU seconds that `work` uses in this process and in PostgreSQL."""
     return _cpu_s(
         lambda: [os.getpid(), *(pid for (pid,) in (_sql(database, SERVING) if db.is_postgres() else []))], work
     )
 
 
 def _cpu_s(pids: Callable[[], list[int]], work: Callable[[], object]) -> float:
-    """Return the CPU seconds that these processes use during the work."""
+    """Return the CPU seconds that the given processes use while `work` runs."""
 
     def used() -> dict[int, float]:
         found = {}

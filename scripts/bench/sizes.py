@@ -1,9 +1,9 @@
-"""List how much work each benchmark does at full size, and at the tiny size of `--tiny`.
+"""Define each benchmark's workload, at full size and with `--tiny`.
 
-A full run takes many minutes, so nobody would notice soon that it no longer works. The tests therefore run every
-benchmark at its tiny size, which takes the same steps, but whose figures mean nothing.
+A full run takes many minutes, so a broken benchmark could go unnoticed for a long time. The tests therefore run every
+benchmark at its tiny size, which follows the same steps but gives meaningless results.
 
-Each quantity becomes an attribute of the parsed options. If a flag has the same name, the flag wins.
+Each parameter becomes an attribute of the parsed options. A flag with the same name overrides it.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ SIZES: dict[str, dict[str, Size]] = {
         "size": BIG_FILE,
         "files": SMALL_FILES,
         "rounds": ROUNDS,
-        # The file for the far line is this many times smaller than the big one.
+        # The long-distance benchmark divides the big file's size by this number.
         "far_divisor": Size(full=8, tiny=32),
     },
     "crowd": {
         "accounts": Size(full=1000, tiny=10),
         "seconds": Size(full=30, tiny=0.5),
-        # At full size, every desktop app has connected once.
+        # At full size, long enough for every desktop app to connect once.
         "warm_up_s": Size(full=30, tiny=0.2),
-        # At full size, this is one round of upkeep.
+        # At full size, the interval between maintenance runs.
         "idle_s": Size(full=5, tiny=0.1),
         "photo_pixels": Size(full=(4000, 3000), tiny=(320, 240)),
         "film_bytes": Size(full=32 * MIB, tiny=100_000),
@@ -58,10 +58,10 @@ SIZES: dict[str, dict[str, Size]] = {
     "scale": {
         "rows": ROWS,
         "rounds": ROUNDS,
-        # Each kind of load runs for this long, times the rounds. So does the measurement of an idle gateway.
+        # The duration of each kind of load, and of the idle measurement. Both are multiplied by the number of rounds.
         "load_s": Size(full=1, tiny=0.05),
         "idle_s": Size(full=12, tiny=0.1),
-        # At full size, this is one round of upkeep.
+        # At full size, the interval between maintenance runs.
         "warm_up_s": Size(full=5, tiny=0),
         "transfers_at_once": Size(full=(8, 64), tiny=(2,)),
         "transfer_mib": Size(full=8, tiny=1),
@@ -89,22 +89,22 @@ SIZES: dict[str, dict[str, Size]] = {
         "photos_per_round": Size(full=10, tiny=1),
         "idle_s": Size(full=5, tiny=0.1),
         "phone_photos": Size(full=3000, tiny=3),
-        # The timeline begins with this many different photos, and grows tenfold in each step.
+        # The number of different photos that the timeline starts with. The timeline grows tenfold in each step.
         "distinct_photos": Size(full=30, tiny=1),
         "timeline_steps": Size(full=3, tiny=1),
     },
     "idle": {
-        # With more than 5,000 files, the audit keeps tallies, as on a real drive.
+        # With more than 5,000 files, the audit keeps tallies, as it would on a real server.
         "files": Size(full=6000, tiny=2),
         "warm_up_s": Size(full=90, tiny=0),
         "seconds": Size(full=300, tiny=1),
-        # At full size, these steps of the moved clock make a day.
+        # The number of times the clock is advanced. At full size, the steps add up to one day.
         "steps": Size(full=288, tiny=2),
     },
-    # At full size, every connection of a box is renewed twice.
+    # At full size, long enough for each of a remote node's connections to be renewed twice.
     "idle-box": {"seconds": Size(full=600, tiny=1)},
     "lines": {
-        # Each case is the speed of the nodes' lines in Mbit/s, and the size of the file in bytes.
+        # Pairs of (the nodes' connection speed in Mbit/s, file size in bytes).
         "cases": Size(full=[(2.0, 3_000_000), (2.0, 8 * MIB), (0.5, 2_000_000)], tiny=[(2.0, 20_000)]),
         "round_trip_ms": Size(full=300, tiny=10),
     },
@@ -112,5 +112,5 @@ SIZES: dict[str, dict[str, Size]] = {
 
 
 def sizes_of(benchmark: str, *, is_tiny: bool) -> dict[str, object]:
-    """Return the quantities of a benchmark by their names."""
+    """Return a benchmark's workload parameters, keyed by name."""
     return {name: size.tiny if is_tiny else size.full for name, size in SIZES[benchmark].items()}

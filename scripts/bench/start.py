@@ -1,12 +1,12 @@
-"""Measure the size and the start-up time of the executable, as one file, as a folder, and as a Python program.
+"""Measure size and start-up time for the single-file executable, the folder executable and the Python source.
 
-The three forms take turns, in a new order each round. So a machine that is slow for a while does not distort the
-comparison. The result is the median times, and their ratios to the Python program. The first round does not count,
-because nothing is cached then.
+The three variants take turns, in a different order each round, so a temporary slowdown of the machine doesn't skew the
+comparison. The results are the median times and their ratios to the Python variant. The first round is discarded
+because the caches are still cold.
 
   help        `cloudgrpc --help`
   ls          `cloudgrpc shell ls` in an empty drive, with a running gateway
-  gateway     from the start until the gateway reports that it listens, with an existing database
+  gateway     from launch until the gateway reports that it's listening, with an existing database
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ FORMS = {
     "Python": [str(PYTHON), "-m", "cloudgrpc"],
 }
 
-# The gateway prints a line that begins like this when it is ready.
+# The start of the line that the gateway prints when it's ready.
 READY = "  listens on"
 
 PATIENCE_S = 60
@@ -49,7 +49,7 @@ PATIENCE_S = 60
 
 @dataclass(frozen=True)
 class Start:
-    """The median seconds of one measurement for each form. `what`: the measured command."""
+    """The median time in seconds of each variant, for the command named by `what`."""
 
     what: str
     seconds: dict[str, float]

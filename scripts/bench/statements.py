@@ -1,6 +1,6 @@
-"""Count PostgreSQL's statements and plans for an idle second and for the usual requests, with the default settings.
+"""Count PostgreSQL statements and query plans per idle second and per common request, with the default settings.
 
-Counts, unlike CPU times, are the same on every machine.
+Unlike CPU times, these counts are the same on every machine.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-# Requests come this far apart, which the limits for one customer allow.
+# The pause between requests, to stay within one customer's rate limits.
 PAUSE_S = 0.05
 
 
@@ -34,14 +34,14 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
         closing_all.callback(cluster.close)
         requests = usual_requests(cluster.start())
 
-        # A key's first use is a change, after which the drive would not rest.
+        # A key's first use counts as a change, so do it now or the server wouldn't be idle during the measurement.
         requests[POLL]()
         time.sleep(options.rest_s)
         counts = {IDLE: _of_a_second(postgres, options.rest_s)}
         for name in (POLL, SCREEN):
             counts[name] = _of_one(postgres, requests[name], options.repeats, counts[IDLE])
 
-        # Any change lets maintenance run in every round for a while, however many saves follow.
+        # After any change, maintenance runs at every interval for a while, no matter how many saves follow.
         requests[SAVE]()
         time.sleep(options.active_s / 4)
         active = _of_a_second(postgres, options.active_s)
@@ -62,14 +62,14 @@ def _of_a_second(postgres: CountingPostgres, seconds: float) -> Counts:
 
 
 def _of_one(postgres: CountingPostgres, request: Callable[[], object], repeats: int, upkeep: Counts) -> Counts:
-    """Return the mean counts of a request, with its change log, and without the `upkeep` of each second."""
+    """Return the mean counts per request, including its change log but minus the per-second `upkeep`."""
 
     def repeat() -> None:
         for _ in range(repeats):
             request()
             time.sleep(PAUSE_S)
 
-    # The first requests let the connections prepare their statements.
+    # Warm up, so that the connections prepare their statements.
     repeat()
     began_s = time.monotonic()
     total = postgres.counts_of(repeat)

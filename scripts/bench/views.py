@@ -1,7 +1,7 @@
-"""Generate one large library of photos, and offer its searches, "What fills my drive" and "On this day".
+"""Generate a large photo library, and provide calls for its searches, clean-up views and "On this day".
 
-The files exist only as rows, but their digests are encrypted as real ones are, because decrypting them is much of the
-work. A call runs the RPC's handler and packs its reply. It leaves out the network and the check of the session.
+The files exist only as rows, but their digests are encrypted like real ones, because decrypting them is a large part of
+the work. Each call runs the RPC handler and serialises its response, skipping the network and the session check.
 """
 
 from __future__ import annotations
@@ -52,20 +52,19 @@ YEARS = 15
 FILES_PER_FOLDER = 100
 ROWS_PER_STATEMENT = 500
 
-# One in this many files is a video, one in this many repeats the file before it,
-# and one in this many folders is deleted.
+# The proportions (one in N) of videos, of files that duplicate the previous file, and of deleted folders.
 VIDEO_EVERY = 20
 DUPLICATE_EVERY = 50
 DELETED_EVERY = 20
 
-# Every second photo has a caption, which names one of the people. Each person is thus in 5 % of all photos.
+# Every second photo has a caption naming one person, so each person appears in 5% of all photos.
 CAPTION_EVERY = 2
 PEOPLE = 10
 WEDDING_EVERY = 500
 ALBUM_EVERY = 1000
 ALBUM_SIZE = 100
 
-# The page of results shows this many photos.
+# The number of photos shown on the search results page.
 FOUND_TILES = 6
 SEARCHES: dict[str, dict[str, Any]] = {
     "a word of a caption": {"words": "wedding"},
@@ -87,7 +86,7 @@ class _Handlers(AlbumCalls, CleanupCalls, FileService):
 
 
 def calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], object]]]:
-    """Fill an empty database, and yield each call with its name. Measure a call before you take the next one."""
+    """Fill an empty database, and yield (name, call) pairs. Measure each call before fetching the next."""
     say(f"generating the rows of {file_count:,} photos and videos …")
     database.run(schema.migrate)
     database.run(schema.cluster_id)
@@ -123,7 +122,8 @@ def calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], o
     list_duplicates = partial(answer, handlers.ListDuplicates, pb.ListDuplicatesRequest())
     yield "duplicates", list_duplicates
 
-    # These are the two worst cases for duplicates. The first reads the whole index, and the second decrypts the most.
+    # The two worst cases for finding duplicates: the first reads the whole index, and the second does the most
+    # decryption.
     for case, size in (("no two files have one size", "modified_ns"), ("all files have one size", "1")):
         database.run(_set_sizes, size)
         usual_calls.tidy(database)
@@ -159,7 +159,7 @@ def _files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[t
     owners_key = sealing.wrapped_of(person.account_id)
     today_at, _ = anniversaries.span_of(TODAY)
     for number in range(file_count):
-        # A duplicate keeps the content of the round before.
+        # A duplicate reuses the content from the previous iteration.
         if number % DUPLICATE_EVERY != 1:
             is_video = dice.randrange(VIDEO_EVERY) == 0
             size_bytes = dice.randrange(10 * MB, 500 * MB) if is_video else dice.randrange(2 * MB, 5 * MB)
@@ -201,7 +201,7 @@ def _files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[t
 
 
 def _insert(table: str, rows: list[Row]) -> None:
-    """Insert rows by plain SQL, because peewee would take longer to compile it than the database to run it."""
+    """Insert rows with raw SQL, as peewee would take longer to compile the query than the database to run it."""
     columns = ", ".join(rows[0])
     marks = ", ".join([DATABASE.param] * len(rows[0]))
     for batch in chunked(rows, ROWS_PER_STATEMENT):

@@ -1,4 +1,4 @@
-"""Measure the page in a real Chromium, and transfers by HTTP in turns with the same by gRPC."""
+"""Benchmark the web app in a real Chromium, and compare HTTP and gRPC transfers by running them alternately."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 
 LATENCY_MS = 300
 BITS_PER_S = 1.6e6
-# Note when the first frame with the sign-in's field or with a file is drawn.
+# Records the time of the first frame that shows the sign-in field or a file.
 USABLE = """window.usable = new Promise((done) => {
     const look = () => document.querySelector("#mail, [data-id]") ? setTimeout(() => done(performance.now()))
         : requestAnimationFrame(look);
     look();
 })"""
-# Scroll as a quick flick does, 6,000 pixels a second, and return the longest frame.
+# Scrolls at 6,000 pixels per second, like a quick flick, and returns the longest frame time.
 SCROLL = """async (frames) => {
     let [last, longest] = [await new Promise(requestAnimationFrame), 0];
     for (let frame = 0; frame < frames; frame++) {
@@ -65,7 +65,7 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure
     rounds = options.rounds
     if not find_chromium():
         raise SystemExit(MISSING)
-    # Without upkeep, which would look for the chunks that the large folder does not have.
+    # Postpone maintenance, which would look for chunks that the large folder's files don't have.
     with (
         ops.running(disk / "page", web_port=free_port(), upkeep_round_s=3600) as bench,
         launched() as chromium,
@@ -77,7 +77,7 @@ def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure
 
 
 def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
-    """Open the page with an empty cache on a slow line."""
+    """Open the web app with an empty cache on a slow connection."""
     for page in ("sign-in", "files"):
         seconds = []
         sizes = list[float]()
@@ -86,7 +86,7 @@ def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure
             if page == "files":
                 tab.sign_in_as(user)
             tab.page.add_init_script(USABLE)
-            # The start of the browser's own processes must not be measured.
+            # Let the browser's own processes start first, so that they aren't measured.
             tab.page.wait_for_timeout(1000)
             tab.slow_down(LATENCY_MS, BITS_PER_S)
             tab.page.goto("/", wait_until="networkidle")
@@ -137,8 +137,8 @@ def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
 
 
 def _small_call_s(bench: Bench, works: list[list[object]]) -> float:
-    """Return the median time of listing a folder while all of these transfers run."""
-    # This maps the start of each call to its duration in seconds.
+    """Return the median time to list a folder while all the given transfers are running."""
+    # Maps each request's start time to its duration in seconds.
     calls: dict[float, float] = {}
     with ThreadPoolExecutor(1) as pool, Browser(bench.user) as browser:
         running = pool.submit(bench.run_clients, works)
@@ -152,5 +152,5 @@ def _small_call_s(bench: Bench, works: list[list[object]]) -> float:
     last = first + min(answer["seconds"] for answer in answers)
     meanwhile = [seconds for began, seconds in calls.items() if first <= began <= last]
 
-    # Transfers of a tiny file can end before the next call begins.
+    # With a tiny file, the transfers can finish before the next request starts.
     return median(meanwhile or calls.values())

@@ -1,4 +1,4 @@
-# Build in the root of the repository: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.6.0 .
+# Build from the repository root: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.6.0 .
 FROM python:3.11-slim-bookworm AS build
 WORKDIR /source
 COPY scripts/locks/run.txt scripts/locks/
@@ -10,7 +10,7 @@ RUN /opt/cloudgrpc/bin/pip install --no-cache-dir --no-deps . \
     && /opt/cloudgrpc/bin/pip uninstall --yes pip setuptools
 
 FROM python:3.11-slim-bookworm
-# For previews of videos.
+# ffmpeg is needed for video previews.
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ffmpeg \
     && rm -rf /var/lib/apt/lists/*
@@ -23,11 +23,11 @@ ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 CLOUDGRPC_HTTP_PORT=9090
 # A restore sorts large tables in temporary files, and /tmp is in memory.
 ENV SQLITE_TMPDIR=/data
 USER 10001:10001
-# The program writes only here and in /tmp.
+# CloudGrpc only writes here and to /tmp.
 WORKDIR /data
 VOLUME /data
 EXPOSE 8080 9090 50051
-# A node needs --http-port 9090 for this.
+# On a node, the health check requires --http-port 9090.
 HEALTHCHECK --interval=15s --timeout=10s --start-period=60s \
     CMD ["python3", "-c", "from urllib.request import urlopen; urlopen('http://127.0.0.1:9090/healthz', timeout=5)"]
 ENTRYPOINT ["sh", "/opt/entrypoint.sh"]

@@ -1,4 +1,4 @@
-# A drive on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/running/deployment.md.
+# A cluster on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/running/deployment.md.
 name: cloudgrpc
 
 x-logging: &logging
@@ -48,7 +48,7 @@ services:
       - ./nginx.conf.template:/etc/nginx/templates/default.conf.template:ro
       - ./tls:/etc/cloudgrpc/tls:ro
     depends_on:
-      # nginx looks the gateway's address up only at its start.
+      # nginx only resolves the gateway's address at start-up.
       gateway: {condition: service_started, restart: true}
 
   gateway:

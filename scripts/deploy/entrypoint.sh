@@ -1,8 +1,8 @@
 #!/bin/sh
-# Run a command of the program in the image. Without one, run a gateway that other machines can reach.
+# Run a CloudGrpc command in the image. With no arguments, run a gateway that other machines can reach.
 set -eu
 if [ $# = 0 ]; then
-    # That needs TLS, unless the operator's own settings decide.
+    # A reachable gateway needs TLS, so create certificates unless the admin has provided their own settings.
     if [ -z "${CLOUDGRPC_CONFIG:-}${CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT:-}" ] && [ ! -e config.toml ] && [ ! -e .env ]; then
         cloudgrpc certs init ${DRIVE_NAME:+--name "$DRIVE_NAME"} --yes
     fi

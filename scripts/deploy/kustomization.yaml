@@ -1,4 +1,4 @@
-# A drive on Kubernetes: two gateways, each with a proxy, and three nodes. See docs/running/deployment.md.
+# A cluster on Kubernetes: two gateways, each with a proxy, and three nodes. See docs/running/deployment.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: cloudgrpc

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Create the secrets of a new drive in the folder `secrets` here. Existing ones stay.
+# Create the secrets for a new cluster in ./secrets. Existing secrets are kept.
 set -eu
 umask 077
 mkdir -p secrets

@@ -1,1 +1,1 @@
-"""The pictures of the README, the manual and the guide. `scripts/pictures.py` takes them."""
+"""Screenshots for the README, the manual and the in-app guide, taken by `scripts/pictures.py`."""

@@ -1,4 +1,4 @@
-"""Take a screenshot of the page as a deployed drive shows it."""
+"""Take a screenshot of the web app as it would look in production."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support.media_files import encoded
 if TYPE_CHECKING:
     from support.clients.browser_tab import Tab
 
-# A picture has the same font wherever it is taken. It shows neither the local address nor the sandbox's note.
+# Uses the same font on every machine, and hides the local URL and the sandbox note.
 AS_DEPLOYED = """() => {
     document.documentElement.style.setProperty("--font", "Roboto, sans-serif");
     for (const field of document.querySelectorAll("textarea")) field.value = field.value.replace(origin, "https://…");
@@ -23,7 +23,7 @@ IMAGES_LOADED = "Promise.allSettled([...document.images].map((image) => image.de
 
 
 def capture(tab: Tab, quality: int) -> bytes:
-    """Return what the tab shows as WebP."""
+    """Return a screenshot of the tab in WebP format."""
     tab.page.evaluate(IMAGES_LOADED)
     tab.page.evaluate(AS_DEPLOYED)
     with Image.open(io.BytesIO(tab.page.screenshot(animations="disabled"))) as picture:

@@ -1,4 +1,4 @@
-"""Run a drive with three nodes and the payment sandbox, and fill it with sample data."""
+"""Run a cluster with three nodes and the payment sandbox, and fill it with sample data."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ PHOTOS_BY_DAY = {
     21: ["dogs", "brushes", "fig", "cat", "coffee", "drum"],
     14: ["path", "stream", "sunset", "meadow", "dandelions", "pagoda"],
 }
-# These photos lie beside the documents, under these names.
+# The photos that are stored next to the documents, with their file names.
 NAMED_PHOTOS = {
     "brushes": "Art class.jpg",
     "coffee": "Café.jpg",
@@ -54,23 +54,23 @@ NAMES = [
     "Grace Ako",
     "Henry Ewane",
 ]
-# The sandbox confirms each payment from this number.
+# The sandbox confirms every payment from this number.
 PAYING_PHONE = "237670000001"
-# This is the traffic of half an hour, for each hour of the day.
+# The traffic per half hour, for each hour of the day.
 TRAFFIC_MB = (9, 6, 3, 2, 3, 6, 15, 27, 36, 30, 24, 27, 42, 36, 24, 21, 27, 39, 54, 72, 81, 63, 36, 18)
 MB = 1 << 20
 
 
 @contextmanager
 def running(folder: Path) -> Iterator[User]:
-    """Yield the customer whose account the pictures show."""
+    """Run the demo cluster, and yield the customer whose account appears in the screenshots."""
     with SandboxServer() as campay:
-        # The sandbox charges the whole price instead of a test amount.
+        # Make the sandbox charge the full price instead of a test amount.
         settings: dict[str, Any] = campay.variables(demo_max_xaf=10_000)
         with closing(Cluster(folder, nodes=0, production=True, **settings)) as cluster:
             _record_traffic(cluster)
             cluster.start()
-            # The console warns until the operator has saved the master key.
+            # The admin console shows a warning until the master key has been backed up.
             cluster.run("secrets", "--data-dir", str(cluster.data), "backup", str(folder / "kit")).check_returncode()
             for town, capacity_gb in NODE_GB.items():
                 cluster.start_node(town, capacity_gb=capacity_gb, node_zone=town)
@@ -87,7 +87,7 @@ def enroll_people(cluster: Cluster) -> list[User]:
 
 
 def _photo(name: str, taken_at: datetime) -> bytes:
-    """Return one of the sample photos as a camera's JPEG."""
+    """Return a sample photo as a JPEG like one from a camera."""
     exif = Image.Exif()
     exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = f"{taken_at:%Y:%m:%d %H:%M:%S}"
     with Image.open(PHOTOS / f"{name}.webp") as picture:
@@ -95,7 +95,7 @@ def _photo(name: str, taken_at: datetime) -> bytes:
 
 
 def _record_traffic(cluster: Cluster) -> None:
-    """Give the console's charts a past day."""
+    """Record a day of past traffic for the admin console's charts."""
     traffic = Traffic(cluster.data)
     for spans_ago in reversed(range(SPANS)):
         moment_s = time.time() - spans_ago * SPAN_S

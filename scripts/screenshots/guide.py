@@ -1,4 +1,4 @@
-"""Take the pictures of the page's guide, which is in web/src/features/help."""
+"""Take the screenshots for the in-app guide in web/src/features/help."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SCREEN: dict[str, Any] = {
     "device_scale_factor": 1.2,
     "service_workers": "block",
 }
-# Customers pay for each byte of these pictures.
+# Low, because customers pay for every byte they download.
 QUALITY = 40
 EMAIL = "alice@example.org"
 
@@ -79,7 +79,7 @@ VIEWS: dict[str, Callable[[Tab], None]] = {
 
 
 def take(browser: Browser, customer: User, language: str) -> dict[str, bytes]:
-    """Return the pictures by their file names."""
+    """Return the screenshots, keyed by file name."""
     pictures = {}
     tab = Tab(browser, customer.cluster, "phone", language, **SCREEN)
     with closing(tab.context):
@@ -87,6 +87,6 @@ def take(browser: Browser, customer: User, language: str) -> dict[str, bytes]:
             show(tab)
             tab.page.wait_for_load_state("networkidle")
             pictures[f"help-{name}-{language}.webp"] = capture(tab, QUALITY)
-            # Only the first view is that of a stranger.
+            # Only the first view is shown signed out.
             tab.sign_in_as(customer)
     return pictures

@@ -1,4 +1,4 @@
-"""Take the pictures of README.md."""
+"""Take the screenshots for README.md."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from support.clients.browser_tab import Tab
     from support.clients.grpc_user import User
 
-# Both screens give pictures that are 1,080 pixels high, because the README shows them side by side.
+# Both screens produce images 1,080 pixels high, because the README shows them side by side.
 SCREENS: dict[str, dict[str, Any]] = {
     "phone": {"viewport": {"width": 360, "height": 720}, "device_scale_factor": 1.5},
     "desktop": {"viewport": {"width": 1280, "height": 800}, "device_scale_factor": 1.35},
@@ -60,7 +60,7 @@ VIEWS: dict[str, tuple[str, Callable[[Console], None]]] = {
 
 
 def take(browser: Browser, customer: User) -> dict[str, bytes]:
-    """Return the pictures by their file names."""
+    """Return the screenshots, keyed by file name."""
     pictures = {}
     for name, (screen, show) in VIEWS.items():
         tab = Console(browser, customer.cluster, screen, service_workers="block", **SCREENS[screen])

@@ -1,4 +1,4 @@
-"""Take the manual's pictures of a session in the shell, and of the dashboard just after a node has failed."""
+"""Take the manual's screenshots of a shell session, and of the dashboard just after a node has failed."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
-# The terminal is high enough for the whole session.
+# Tall enough to fit the whole session.
 LINES = 80
 
 SESSION = [
@@ -46,7 +46,7 @@ SESSION = [
     "share bob@example.org . --until 2099-12-31",
     "storage",
 ]
-# The picture ends with the line that contains this text.
+# The screenshot ends at the last line that contains this text.
 LAST_WORDS = "free "
 # Background and text colour, then black, red, green, yellow, blue, magenta, cyan and white.
 THEME = TerminalTheme(
@@ -63,13 +63,13 @@ THEME = TerminalTheme(
         (220, 223, 228),
     ],
 )
-# This maps pyte's names of colours to those of rich.
+# Maps pyte's colour names to rich's.
 COLOURS = {"default": None, "brown": "yellow"}
 
 DASHBOARD_SIZE = (120, 34)
-# In the SVG file, this text stands before the remaining time of the repair.
+# The text that precedes the repair's remaining time in the SVG file.
 REPAIR_TIME = ",&#160;about&#160;"
-# The repair must be slow enough to appear in the picture.
+# The repair must be slow enough to appear in the screenshot.
 SLOW_REPAIR: dict[str, Any] = {"upkeep_repair_mib_s": 4, "upkeep_grace_s": 3600}
 
 
@@ -142,7 +142,7 @@ def draw_dashboard(folder: Path) -> str:
 
 
 async def _watched(app: Dashboard, cluster: Cluster) -> str:
-    """Return a picture of the dashboard while the cluster restores the copies of a failed node."""
+    """Return a screenshot of the dashboard while the cluster is restoring a failed node's copies."""
     async with app.run_test(size=DASHBOARD_SIZE):
         await asyncio.to_thread(_use, cluster)
 
@@ -161,7 +161,7 @@ def _use(cluster: Cluster) -> None:
             _transfer(user, megabytes)
         time.sleep(15)
     users[0].buy(PAYING_PHONE)
-    # For this number, the sandbox reports a wrong amount, so the payment needs an operator.
+    # For this number, the sandbox reports the wrong amount, so the payment needs an admin's attention.
     users[1].buy("237670000021")
     admin(cluster, "quota", "bob@example.org", "2GB", "--yes")
     cluster.programs["node2"].kill()
@@ -174,7 +174,7 @@ def _transfer(user: User, megabytes: int) -> None:
 
 
 def take(folder: Path) -> dict[str, bytes]:
-    """Return the pictures by their file names. `folder` gets the data of the temporary drives."""
+    """Return the screenshots, keyed by file name. The temporary clusters store their data in `folder`."""
     return {
         "shell.svg": draw_shell(folder / "shell").encode(),
         "dashboard.svg": draw_dashboard(folder / "dashboard").encode(),

@@ -1,4 +1,4 @@
-"""The life of an access key, and its use by the shell and by operators."""
+"""The life cycle of an access key, and how the shell and admins use keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test admin keys at a real gateway: what each role may do, and how refused calls are recorded."""
+"""Test admin keys against a real gateway: what each role can do, and how rejected requests are recorded."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The keys of operators: how they are created, checked and revoked, and how guessing is limited."""
+"""Test how admin keys are created, checked and revoked, and how guessing is rate limited."""
 
 from __future__ import annotations
 
@@ -39,14 +39,14 @@ MINUTE_US = 60_000_000
 
 
 class Office:
-    """The check of operators' keys at one gateway."""
+    """A wrapper around one gateway's `AdminKeys` for use in synchronous tests."""
 
     def __init__(self, meta: Meta) -> None:
         self.meta = meta
         self.admins = AdminKeys(meta.database, OWN, TRIES)
 
     def run_all(self, *doings: Coroutine[Any, Any, Any], host: str = "192.0.2.1") -> list[Any]:
-        """Run all coroutines at once, as calls from one host. Return results and errors."""
+        """Run the coroutines concurrently as requests from one host, and return their results and errors."""
 
         async def together() -> list[Any]:
             VISITOR.set(Visitor("", host, "a test"))
@@ -179,7 +179,7 @@ def test_the_last_use_is_known_to_the_hour(office: Office) -> None:
 
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_a_key_opens_the_views_also_while_nothing_can_be_written(office: Office) -> None:
-    """When the disk is full, for example, operators need the views most."""
+    """Admins need read access most when writes are failing, for example because the disk is full."""
     key = office.add("grafana", "view")
     office.meta.run(lambda: DATABASE.execute_sql("PRAGMA query_only = 1"))
     try:
@@ -188,7 +188,7 @@ def test_a_key_opens_the_views_also_while_nothing_can_be_written(office: Office)
         office.meta.run(lambda: DATABASE.execute_sql("PRAGMA query_only = 0"))
 
 
-# Guessing
+# Key guessing
 
 
 def test_who_guessed_too_often_is_not_told_whether_a_key_is_right_others_are(office: Office) -> None:
@@ -214,7 +214,7 @@ def test_a_right_guess_in_a_burst_of_wrong_ones_is_not_looked_at(office: Office,
 
 
 def test_good_keys_do_not_wait_for_the_guesses_of_others(office: Office) -> None:
-    """Dashboards use a valid key while another host tries wrong ones."""
+    """A dashboard uses a valid key while another host tries wrong keys."""
     key = office.add("dashboard", "view")
 
     judged: list[None] = []

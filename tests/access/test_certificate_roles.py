@@ -1,4 +1,7 @@
-"""Which calls a gateway's or a node's certificate allows. tests/trust/test_tls.py checks this over real connections."""
+"""Test which RPCs gateway and node certificates allow.
+
+tests/trust/test_tls.py checks the same rules over real connections.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +47,7 @@ def make_certificate(identity, days_left=1):
 
 
 def call(allowed, method, certificate, request=None, *, metadata=(), refusal=None):
-    """Send a call through the certificate check, as gRPC does after the TLS handshake."""
+    """Pass a request through the certificate check, as gRPC does after the TLS handshake."""
     context = SimpleNamespace(
         peer=lambda: "ipv4:127.0.0.1:1",
         auth_context=lambda: {CERTIFICATE: [certificate]} if certificate else {},

@@ -1,6 +1,6 @@
-"""No refused request keeps the gateway's event loop from other people's calls for more than 50 ms.
+"""Test that no rejected request blocks the gateway's event loop for more than 50 ms.
 
-The tests read the CPU time of the loop's thread, which other processes on the machine hardly change.
+The tests measure the CPU time of the event loop's thread, which is barely affected by other processes on the machine.
 """
 
 from __future__ import annotations
@@ -51,7 +51,10 @@ def member(cluster: Cluster) -> WebClient:
 
 
 def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
-    """Return what a request costs the event loop. A costly one gets further tries: imports and neighbours add."""
+    """Return the event loop CPU time that a request uses, in milliseconds.
+
+    A request that exceeds the limit is measured again, because imports and unrelated work can inflate the result.
+    """
     clock = Path(f"/proc/{cluster.gateway.pid}/task/{cluster.gateway.pid}/schedstat")
     costs: list[float] = []
     while len(costs) < 8 and min(costs, default=MAX_MS) >= MAX_MS:
@@ -63,7 +66,7 @@ def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
 
 def assert_cheap(cluster: Cluster, requests: dict[str, Callable[[], object]]) -> None:
     costs = {name: round(cost_ms(cluster, request)) for name, request in requests.items()}
-    print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # `-rP` shows the figures
+    print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # run pytest with `-rP` to see these
     assert {name: cost for name, cost in costs.items() if cost > MAX_MS} == {}
 
 
@@ -112,7 +115,7 @@ def field(number: int, content: bytes) -> bytes:
 
 
 def swollen(kind: Descriptor) -> Iterator[tuple[str, Callable[[], bytes]]]:
-    """Yield a way to make each field of a message huge: as very many elements, or as a long path."""
+    """Yield labelled builders that each make one field huge, with very many elements or a long path."""
     for one in kind.fields:
         if one.is_repeated:
             yield f"{one.name}[]", partial(lambda empty: empty * (4_000_000 // len(empty)), field(one.number, b""))
@@ -175,7 +178,7 @@ def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: 
     assert other.get("/").ok
     with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
         assert line.recv(100).startswith(b"HTTP/1.1 100")
-        line.sendall(b"1\r\na\r\n" * 80_000 + b"0\r\n\r\n")  # seconds of work, longer than a stall of this process
+        line.sendall(b"1\r\na\r\n" * 80_000 + b"0\r\n\r\n")  # seconds of work, to outlast any stall here
         assert other.get("/").ok
         assert not select.select([line], [], [], 0)[0]  # the gateway is still reading the chunks
         assert line.recv(100).startswith(b"HTTP/1.1 201")

@@ -1,4 +1,4 @@
-"""What a node's ticket allows, how long a session lasts, and how an access key is recognized."""
+"""Test what node tickets allow, how long sessions last, and how access keys are recognised."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Send generated bad input to the gateway and to nodes. They must answer with documented errors and keep working.
+"""Fuzz the gateway and the nodes. They must respond with documented errors and keep working.
 
-Each field of each RPC gets valid values, IDs of existing objects, and invalid values of all sizes. Streams are cut off
-at any point.
+Every field of every RPC receives valid values, IDs of existing objects, and invalid values of all sizes. Streams are
+interrupted at arbitrary points.
 """
 
 from __future__ import annotations
@@ -57,25 +57,26 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 MIB = 1 << 20
-EXAMPLES = 8  # generated calls for each RPC
+EXAMPLES = 8  # generated requests per RPC
 SOAK_TIMES = 10
 ANSWER_S = 40.0
-MAX_GROWTH_MIB = 250.0  # a message of two million empty parts needs 150, and the process keeps it
+MAX_GROWTH_MIB = 250.0  # a message with two million empty parts needs 150 MiB, which the process doesn't release
 DOCUMENTED = {status.value for status in Status} - {"INTERNAL", "UNIMPLEMENTED"}
-UNTRUE = {"internal", "unexpected", "database_unavailable", "disk_failed"}  # errors that would blame a working server
+UNTRUE = {"internal", "unexpected", "database_unavailable", "disk_failed"}  # errors a healthy server must not return
 FAULTS = re.compile(r"failed, reference|Traceback|never retrieved|Exception in ")
-# For one repeated field: larger than any accepted message, and more would only be refused in the same way.
+# The size cap for one repeated field. It already exceeds the message size limit, so anything larger would be rejected
+# in the same way.
 MAX_REPEATED_BYTES = 2 * rpc.MESSAGE_BYTES
 SPEND_PROOF = {"AuthService/Enroll", "AuthService/Login", "AuthService/CloseAccount"}
 UPLOAD = "FileService/UploadFile"
-# This stream never ends, so the call is ended after FOLLOW_S.
+# This stream never ends, so the request times out after `FOLLOW_S`.
 FOLLOWS, FOLLOW_S = "AdminService/StreamSystemEvents", 0.2
-# First messages of the streams.
+# The header message type of each request stream.
 HEADS = {UPLOAD: pb.FileMetadata.DESCRIPTOR, "UploadService/PutChunks": pb.PutChunksHeader.DESCRIPTOR}
-# Options of a separate connection that can also send messages above the limit.
+# Channel options for a dedicated connection that can send oversized messages.
 OPTIONS = [("grpc.max_send_message_length", -1), ("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
-# Nothing listens at this Campay, so payments run until their request fails. A gateway on PostgreSQL refuses a Campay on
-# this machine.
+# Nothing listens at this Campay URL, so payments proceed until the request to Campay fails. A gateway on PostgreSQL
+# rejects a Campay URL on the local machine.
 SELLS: dict[str, Any] = {
     "campay_base_url": "http://127.0.0.1:1/api",
     "campay_username": "drive",
@@ -85,20 +86,20 @@ HALVES = names(Needs.SECRET_OF_GATEWAY, Needs.SECRET_OF_NODE)
 
 _numbers = itertools.count(1)
 
-Recipe = dict[str, Any]  # for each field of a message, what to put into it
+Recipe = dict[str, Any]  # maps each field of a message to the value to put in it
 KEEP = "as it works"
 
 
 @dataclass(frozen=True)
 class Real:
-    """A placeholder for an existing value, such as an ID, which is filled in when the call is made."""
+    """A placeholder for an existing value, such as an ID. It's resolved when the request is sent."""
 
     what: str
 
 
 @dataclass(frozen=True)
 class Long:
-    """A long text or long bytes, made by repeating `piece`. `length` is in bytes."""
+    """A long string or byte string, built by repeating `piece`. `length` is in bytes."""
 
     piece: Any
     length: int
@@ -107,7 +108,7 @@ class Long:
         return self.piece * (self.length // len(self.piece if isinstance(self.piece, bytes) else self.piece.encode()))
 
 
-# Values for fields
+# Field values
 
 LENGTHS = st.sampled_from([65, 129, 201, 255, 256, 257, 4095, 8193, 65_536, MIB])
 ODD = [
@@ -160,7 +161,7 @@ ODD = [
         "unix:/tmp/x",
     ),
 ]
-# The combining marks in both orders are the slowest input for Unicode normalisation.
+# The two combining marks, in either order, are the slowest input for Unicode normalisation.
 PIECES = [
     "a",
     "é",
@@ -253,8 +254,7 @@ BY_NAME: dict[str, st.SearchStrategy[Any]] = {
     "source_host": HOSTS,
     "otp": st.from_regex(r"\d{5,7}", fullmatch=True) | st.just(Real("code")),
 }
-# These fields get only addresses from HOSTS, never random text. Otherwise a random name could be looked up outside this
-# machine.
+# Fields that only take values from `HOSTS`, because random text could trigger a DNS lookup outside this machine.
 ONLY = {"host", "source_host"}
 ACCESS_FIELDS = {
     "session_token",
@@ -262,7 +262,7 @@ ACCESS_FIELDS = {
     "verification_token",
     "instance_id",
     "checksum",
-}  # a wrong value ends the call early, so these mostly stay valid
+}  # usually kept valid, because a wrong value fails the request early
 BYTES = st.one_of(st.binary(max_size=100), st.builds(Long, st.sampled_from([b"\0", b"a", b"\xff\x0a"]), LENGTHS))
 RANGES = {
     FieldDescriptor.TYPE_INT32: (-(1 << 31), (1 << 31) - 1),
@@ -291,9 +291,9 @@ def numbers(low: int, high: int) -> st.SearchStrategy[int]:
 
 
 def values(told: FieldDescriptor) -> st.SearchStrategy[Any]:
-    """Return a strategy for the values of a field.
+    """Return a strategy for a field's values.
 
-    Most values leave the field valid, so that calls are not refused too early.
+    It often keeps the valid value, so that requests aren't rejected too early.
     """
     if told.type == FieldDescriptor.TYPE_MESSAGE:
         one: st.SearchStrategy[Any] = recipes(told.message_type)
@@ -315,16 +315,16 @@ def values(told: FieldDescriptor) -> st.SearchStrategy[Any]:
 
 
 def repeated(value: Any, times: int) -> list[Any]:
-    """Repeat a value, but less often if it is long, so that this process does not run out of memory."""
+    """Repeat a value, capping the total size so that the test process doesn't run out of memory."""
     size = value.length if isinstance(value, Long) else len(value) if isinstance(value, str) else 1
     return [value] * min(times, MAX_REPEATED_BYTES // max(size, 1))
 
 
 @st.composite
 def mostly_kept(draw: st.DrawFn, one: st.SearchStrategy[Any], percent: int) -> Any:
-    """Keep the valid value in `percent` of the cases. Otherwise draw from `one`, or return None to leave the field out.
+    """Keep the valid value `percent`% of the time. Otherwise draw from `one`, or omit the field (None).
 
-    `st.one_of` would count each alternative inside `one` separately, and so keep the valid value too rarely.
+    `st.one_of` would weight each alternative inside `one` separately, so it would keep the valid value too rarely.
     """
     chance = draw(st.integers(0, 99))
     if chance < percent:
@@ -333,14 +333,14 @@ def mostly_kept(draw: st.DrawFn, one: st.SearchStrategy[Any], percent: int) -> A
 
 
 def recipes(kind: Descriptor) -> st.SearchStrategy[Recipe]:
-    """Return a strategy that keeps, leaves out or replaces each field of a message."""
+    """Return a strategy that keeps, omits or replaces each field of a message."""
     return st.fixed_dictionaries({told.name: values(told) for told in kind.fields})
 
 
 def harsh(kind: Descriptor) -> Iterator[Recipe]:
-    """Yield recipes that set a single field to its worst values and keep all others.
+    """Yield recipes that each set one field to a worst-case value and keep the other fields valid.
 
-    Random choice would rarely find these.
+    Random generation would rarely produce these cases.
     """
     kept = {told.name: KEEP for told in kind.fields}
     for told in kind.fields:
@@ -356,7 +356,7 @@ def harsh(kind: Descriptor) -> Iterator[Recipe]:
 
 
 def cook(message: Any, recipe: Recipe, real: Callable[[str], str]) -> None:
-    """Change a valid message as the recipe says. Fields that the recipe does not name are cleared."""
+    """Apply a recipe to a valid message in place, clearing any fields that the recipe doesn't mention."""
     for told in message.DESCRIPTOR.fields:
         value = recipe.get(told.name)
         if value is None:
@@ -369,7 +369,7 @@ def cook(message: Any, recipe: Recipe, real: Callable[[str], str]) -> None:
             many = getattr(message, told.name)
             for one in value:
                 if told.message_type and told.message_type.GetOptions().map_entry:
-                    # The only maps of requests are texts by their language.
+                    # The only map fields in requests map a language code to text.
                     entry = many.GetEntryClass()(key="fr", value="Un texte")
                     cook(entry, one, real)
                     many[entry.key] = entry.value
@@ -391,7 +391,7 @@ def _made(value: Any, real: Callable[[str], str]) -> Any:
 
 
 class World:
-    """A cluster with a user whose data the calls may destroy. It checks every answer."""
+    """The cluster under test, with a user whose data the requests can destroy. Checks every response."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -404,7 +404,7 @@ class World:
         self.giver = cluster.enroll("giver@example.org")
         self.renew()
         for channel, service in ((self.gateway, "AuthService/WhoAmI"), (self.node, "NodeService/StoreChunk")):
-            # Let the buffers grow now, so that later growth shows a leak.
+            # Grow the buffers up front, so that any later growth indicates a leak.
             call(channel, service, [b"\x0a\x04" + b"x" * (4 * MIB)], timeout_s=ANSWER_S)
         self.idle = self.resident()
 
@@ -413,7 +413,7 @@ class World:
         self.person: Person = settle(self.cluster, f"person{next(_numbers)}", self.giver)
 
     def _mend(self, name: str) -> None:  # noqa: C901 - a table, read by looking up
-        """Create again what a successful call has used up, so that the next call works."""
+        """Recreate whatever a successful request consumed, so that the next request can succeed too."""
         person = self.person
         if name == "AuthService/CloseAccount":
             call(self.gateway, "AuthService/ReopenAccount", [pb.ReopenAccountRequest(session_token=person.token)])
@@ -430,7 +430,7 @@ class World:
             person.folder_id = person.user.mkdir(f"more{next(_numbers)}")
             self._is_worn = True
         elif name in {"AdminService/SetQuota", "AdminService/SetUserDisabled"}:
-            # Restores the old value, but the user's sessions have ended.
+            # This restores the old value, but the user stays signed out.
             call(self.gateway, name, RPCS[name].ask(person))
             self._is_worn = True
         elif name == "AdminService/ChangeNode":
@@ -472,12 +472,12 @@ class World:
         *metadata: tuple[str, str],
         **how: Any,
     ) -> Outcome:
-        """Make a call, and check that its result is documented."""
+        """Send a request and check that the outcome is a documented one."""
         is_endless = name == FOLLOWS and channel is self.gateway
         outcome = call(channel, name, messages, metadata, timeout_s=FOLLOW_S if is_endless else ANSWER_S, **how)
         self.calls += 1
         if is_endless and outcome.status == "DEADLINE_EXCEEDED":
-            return outcome  # the stream was open and no more events came
+            return outcome  # the stream was open, but no more events arrived
         self.statuses[outcome.status] = self.statuses.get(outcome.status, 0) + 1
         check_documented(name, outcome, offers=self.offers(channel, name))
         if outcome.status == "OK":
@@ -490,13 +490,13 @@ class World:
         return at_node == (needs is Needs.SECRET_OF_NODE)
 
     def resident(self) -> dict[str, float]:
-        """Return the memory of each process in MiB."""
+        """Return each process's resident memory in MiB."""
         return {
             name: psutil.Process(program.pid).memory_info().rss / MIB for name, program in self.cluster.programs.items()
         }
 
     def check_whole(self) -> None:
-        """Check that no log has an unexpected error, no process has grown much, and a normal upload works."""
+        """Check that the logs have no unexpected errors, memory hasn't grown much, and uploads still work."""
         for path, start in self.read.items():
             with path.open("rb") as log:
                 log.seek(start)
@@ -511,9 +511,9 @@ class World:
         self.cluster.wait(self._is_served, what="an ordinary upload and download")
 
     def _is_served(self) -> bool:
-        """Return whether a normal upload and download work.
+        """Return whether a normal upload and download succeed.
 
-        They may fail for a moment, until the gateway notices that a node registered by a generated call does not exist.
+        They can fail briefly, until the gateway notices that a node registered by a fuzzed request doesn't exist.
         """
         name = f"ordinary{next(_numbers)}"
         sent = call(self.gateway, UPLOAD, list(upload_messages(self.person.token, name, CONTENT)))
@@ -534,7 +534,7 @@ def check_documented(name: str, outcome: Outcome, *, offers: bool) -> None:
         return
     allowed = DOCUMENTED if offers else DOCUMENTED | {"UNIMPLEMENTED"}
     assert outcome.status in allowed, f"{name}: {outcome}"
-    if not outcome.code:  # the answer came from gRPC itself, not from CloudGrpc
+    if not outcome.code:  # the error came from gRPC itself, not from CloudGrpc
         by_grpc = {"RESOURCE_EXHAUSTED"} if offers else {"RESOURCE_EXHAUSTED", "UNIMPLEMENTED"}
         assert outcome.status in by_grpc, f"{name}: {outcome}"
         return
@@ -554,7 +554,7 @@ def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPa
     cluster = Cluster(folder, nodes=0, capacity_gb=4000, database=database, **how)
     try:
         cluster.start()
-        for node_id in ("node1", "node2"):  # in two zones, or a tiny node that a call registers limits all quotas
+        for node_id in ("node1", "node2"):  # two zones, or a tiny fuzzed node would limit all quotas
             cluster.start_node(node_id, node_zone=node_id)
         world = World(cluster)
         yield world
@@ -572,14 +572,14 @@ def world(shared_world: World) -> Iterator[World]:
     shared_world.check_whole()
 
 
-Fuzz = Any  # the type of the fixture `fuzz`
+Fuzz = Any  # the type of the `fuzz` fixture
 
 
 @pytest.fixture
 def fuzz(pytestconfig: pytest.Config) -> Fuzz:
-    """Return a function that runs a check with generated examples.
+    """Return a function that runs a check against generated examples.
 
-    Normal runs always use the same examples. With `--soak` there are ten times as many, and new ones each time.
+    Normal runs always use the same examples. With `--soak`, there are ten times as many and they differ on each run.
     """
     is_long = bool(pytestconfig.getoption("--soak"))
 
@@ -598,12 +598,14 @@ def fuzz(pytestconfig: pytest.Config) -> Fuzz:
     return run
 
 
-# Calls with a single request
+# Single-request RPCs
 
 
 @pytest.mark.parametrize("name", [name for name in METHODS if name not in HEADS])
 def test_whatever_the_fields_hold_the_answer_is_documented(world: World, fuzz: Fuzz, name: str) -> None:
-    """Calls between gateway and nodes mostly carry the correct cluster secret, so that they are not refused at once."""
+    """Most requests between gateway and nodes carry the correct cluster secret, so that they aren't rejected
+    immediately.
+    """
     is_node = RPCS[name].needs is Needs.SECRET_OF_NODE
     channel = world.node if is_node else world.gateway
     shown = st.sampled_from([world.secret] * 4 + ["", "x"]) if name in HALVES else st.sampled_from(["", world.secret])
@@ -622,9 +624,9 @@ def test_whatever_the_fields_hold_the_answer_is_documented(world: World, fuzz: F
 
 
 def _spare_real_nodes(request: Any) -> None:
-    """Rename the node in a registration.
+    """Change the node ID in a registration request if it could match a real node.
 
-    With the cluster secret, the call could otherwise change the address of a real node.
+    Otherwise a request with the cluster secret could change a real node's address.
     """
     if isinstance(request, pb.RegisterNodeRequest) and request.node_id.startswith("node"):
         request.node_id = "stranger"
@@ -632,7 +634,7 @@ def _spare_real_nodes(request: Any) -> None:
 
 @pytest.mark.parametrize("name", METHODS)
 def test_bytes_that_are_no_message_are_refused(world: World, fuzz: Fuzz, name: str) -> None:
-    """Send damaged messages, also to the wrong port."""
+    """Send corrupted messages to both the right port and the wrong one."""
 
     def mangled(cut: tuple[int, bytes]) -> bytes:
         (first, *_) = RPCS[name].ask(world.person)
@@ -666,7 +668,7 @@ def test_a_message_over_the_limit_is_refused(world: World, name: str) -> None:
         assert outcome.status in {"RESOURCE_EXHAUSTED", "UNIMPLEMENTED"}, outcome
 
 
-# Streams of requests
+# Request streams
 
 STEPS = st.one_of(
     st.tuples(st.just("data"), BYTES),
@@ -704,7 +706,7 @@ def _message(world: World, name: str, kind: str, value: Any) -> Message | bytes:
     if kind == "head":
         cook(message, {message.WhichOneof("data"): value}, world.real)
     elif kind == "data":
-        message.chunk_data = _made(value, world.real)  # data where the stream should begin with a header
+        message.chunk_data = _made(value, world.real)  # data sent in place of the stream's header
     elif name == UPLOAD:
         message = next(upload_messages(world.person.token, f"fuzz{value}", b"", size=value))
     told: Message = message
@@ -738,17 +740,17 @@ def test_bytes_that_are_no_http2_end_only_their_own_connection(world: World, fuz
     fuzz(talk, check)
 
 
-# Small messages that need much memory
+# Small messages that use a lot of memory
 
 
 @pytest.mark.parametrize("where", ["gateway", "node"])
 def test_two_million_empty_parts_of_one_message_take_little_memory(world: World, where: str) -> None:
-    """StoreChunks takes a list of messages. 4 MiB of empty ones become 140 MiB of Python objects."""
+    """StoreChunks takes a list of messages, and 4 MiB of empty messages expand to 140 MiB of Python objects."""
     channel = world.node if where == "node" else world.gateway
     world.throw(channel, "NodeService/StoreChunks", [b"\x0a\x00" * (2 * MIB)], (rpc.SECRET_KEY, world.secret))
 
 
-# Tests of the helpers above
+# Tests for the helpers above
 
 
 def test_no_field_of_the_contract_is_without_a_strategy() -> None:

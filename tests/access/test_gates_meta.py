@@ -1,4 +1,4 @@
-"""Tables of who reaches an entry (`tree.reach`), and of who then gets its bytes at whose cost (`gate.admit`)."""
+"""Test who can access an entry (`tree.reach`), and who can download it and is charged for that (`gate.admit`)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ DRIVE_KEY = KeyScope("key", "app", is_confined=False, is_read_only=False)
 
 
 class Scene:
-    """The owner has a file in a folder that she shares with a member for reading. The methods change that."""
+    """A file in a folder that its owner shares read-only with a member. The methods modify this setup."""
 
     def __init__(self, database, owner, member):
         self.database = database
@@ -61,7 +61,7 @@ class Scene:
         self.database.run(sharing.share, self.owner, self.file_id, self.member.email, Terms("write", None))
 
     def share_otherwise(self):
-        """Add an expired share by name, one with another person, and one of another folder."""
+        """Add shares that mustn't count: an expired direct share, another user's, and another folder's."""
         self.share_file_for_writing()
         self.database.sql("UPDATE share SET until_at = 1 WHERE permission = 'write'")
         unrelated_id = self.database.mkdir(self.owner, "unrelated")
@@ -134,7 +134,7 @@ MEMBERS = ("member", "member's key", "member's player")
         ("share_file_for_writing", OWNERS | VISITORS | dict.fromkeys(MEMBERS, "write")),
         ("suspend_share", OWNERS | VISITORS),
         ("expire_share", OWNERS | VISITORS),
-        # The owner's sessions, keys and links are refused before they ask for an entry.
+        # The owner's sessions, keys and links are rejected earlier, before any entry is looked up.
         ("disable_owner", OWNERS | VISITORS),
         ("close_owner", OWNERS | VISITORS),
         ("trash", {}),
@@ -172,13 +172,13 @@ ASKING = ("owner", "owner's player", "member", "member's player", "visitor", "re
 FREE = "free"
 
 
-# Each outcome is who pays for the bytes, or the refusal, in the order of ASKING.
+# Each outcome is the account charged for the download or the error raised, in the same order as `ASKING`.
 @pytest.mark.parametrize(
     ("steps", "outcomes"),
     [
         ("", (FREE, "owner", FREE, "member", FREE, FREE)),
         ("take_down", (FREE, ContentTakenDown, FREE, ContentTakenDown, ContentTakenDown, FREE)),
-        # A suspended link stops its visitor before the gate.
+        # Visitors to a suspended link are rejected before they reach the access check.
         ("suspend_owner", (FREE, LinksSuspended, FREE, LinksSuspended, FREE, FREE)),
         ("suspend_member", (FREE, "owner", FREE, LinksSuspended, FREE, FREE)),
         ("invite", (FREE, "owner", "owner", "owner", FREE, FREE)),

@@ -1,6 +1,6 @@
-"""Call every RPC without the credentials that it needs. It must reveal nothing and change nothing.
+"""Test that no RPC reveals or changes anything when it's called without the required credentials.
 
-The requests come from the table in every_rpc.py. A test fails if an RPC is missing there.
+The requests come from the table in every_rpc.py. A test fails if an RPC is missing from that table.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ DAY_US = 24 * 3600 * 1_000_000
 WITH_IDS = [
     name for name in names(Needs.SESSION) if RPCS[name].to_others == "NOT_FOUND" and name != "FileService/ResolvePath"
 ]
-# RPCs that destroy what later calls in the same test need.
+# RPCs that destroy something that later requests in the same test need.
 SPENDING = [f"AuthService/{name}" for name in ("Logout", "CloseAccount", "ReopenAccount")]
 SPENDING += [f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder")]
 SPENDING += ["SharingService/DeleteAlbum", "StorageService/TrashDuplicate"]
@@ -60,7 +60,7 @@ _numbers = itertools.count(1)
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a cluster without maintenance during the tests, so that every change comes from a call."""
+    """Start a cluster with maintenance effectively off, so that only requests can change its state."""
     still = {
         "upkeep_round_s": 3600,
         "cluster_heartbeat_s": 3600,
@@ -79,32 +79,32 @@ def watch(cluster: Cluster) -> Iterator[Watch]:
 
 @pytest.fixture(scope="module")
 def giver(cluster: Cluster) -> User:
-    """A user who shares something with all the others."""
+    """A user who shares something with each of the other users."""
     return cluster.enroll("giver@example.org")
 
 
 @pytest.fixture(scope="module")
 def alice(cluster: Cluster, giver: User) -> Person:
-    """The user whose data the others try to reach. No test changes it."""
+    """The user whose data the others try to access. No test modifies her data."""
     return settle(cluster, "alice", giver)
 
 
 @pytest.fixture
 def bob(cluster: Cluster) -> Person:
-    """Another user, new for every test."""
+    """A second user, created afresh for each test."""
     number = next(_numbers)
     return Person(cluster.enroll(f"bob{number}@example.org"), f"bob{number}")
 
 
 @pytest.fixture
 def carol(cluster: Cluster, giver: User) -> Person:
-    """A user with data of her own, which a test may destroy."""
+    """A user with disposable data, which a test is free to destroy."""
     return settle(cluster, f"carol{next(_numbers)}", giver)
 
 
 @pytest.fixture(scope="module")
 def stranger(cluster: Cluster) -> Iterator[grpc.Channel]:
-    """Open a separate connection, on which no address was verified."""
+    """Open a separate connection on which no email address has been verified."""
     with connect(cluster.address) as channel:
         yield channel
 
@@ -127,7 +127,7 @@ def test_every_method_of_the_contract_is_in_the_walk() -> None:
 
 
 def test_the_table_agrees_with_the_contract() -> None:
-    """Check that the credentials in the table match the fields of each request."""
+    """Check that the credentials listed in the table match each request's fields."""
     for name, method in METHODS.items():
         fields = method.input_type.fields_by_name
         inner = [inner for field in fields.values() if field.message_type for inner in field.message_type.fields]
@@ -159,8 +159,8 @@ def test_with_their_own_session_everybody_spends_what_they_ask_to(
 
 
 def test_with_their_own_session_everybody_gets_what_they_ask_for(stranger: grpc.Channel, carol: Person) -> None:
-    """This shows that the requests are valid, so later refusals are caused by the session alone."""
-    # The drive sells nothing, and the open payment is neither a transfer nor a gift.
+    """Prove that the requests are valid, so the rejections in later tests are due to the session alone."""
+    # The server doesn't sell storage, and the pending payment is neither a transfer nor a gift.
     works = {"PaymentService/InitiatePayment": "UNAVAILABLE"}
     works |= dict.fromkeys(["PaymentService/ClaimPayment", "PaymentService/IssueGiftVoucher"], "FAILED_PRECONDITION")
     for name in names(Needs.SESSION):
@@ -174,9 +174,9 @@ def test_with_their_own_session_everybody_gets_what_they_ask_for(stranger: grpc.
 
 @pytest.fixture(scope="module")
 def no_sessions(cluster: Cluster, alice: Person) -> dict[str, str]:
-    """Return invalid session tokens by their kind.
+    """Return invalid session tokens, keyed by description.
 
-    Some were valid sessions of alice, others are different secrets of hers.
+    Some are former sessions of Alice's, and some are her other secrets.
     """
     expired, ended, replaced = (cluster.login(alice.email).token for _ in range(3))
     newest = f"account_id = '{alice.user.user_id}' ORDER BY created_at DESC, rowid DESC LIMIT 3"
@@ -229,7 +229,7 @@ def test_without_a_live_session_nothing_is_told_or_changed(
 def test_a_session_counts_only_where_the_contract_has_it(
     cluster: Cluster, watch: Watch, stranger: grpc.Channel, alice: Person, name: str
 ) -> None:
-    """A token in the call's metadata, or the cluster secret, must not replace the token in the request."""
+    """Neither a token in the metadata nor the cluster secret can substitute for the token in the request."""
     asked = with_fields(RPCS[name].ask(alice), session_token="")
     shown = [
         [("authorization", f"Bearer {alice.token}"), ("session_token", alice.token)],
@@ -242,16 +242,16 @@ def test_a_session_counts_only_where_the_contract_has_it(
         check_told_nothing(outcome, alice, name)
 
 
-# Sessions of other users
+# Other users' sessions
 
 
 @pytest.mark.parametrize("name", names(Needs.SESSION))
 def test_no_rpc_reveals_or_changes_the_data_of_another_user(
     watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person, name: str
 ) -> None:
-    """bob sends a request that works for alice.
+    """Bob sends a request that would succeed for Alice.
 
-    It must be refused if it names her data, and otherwise affect only his own.
+    If it refers to her data, it must be rejected. Otherwise it must affect only his own data.
     """
     asked = with_fields(RPCS[name].ask(alice), session_token=bob.token)
     before = watch.look()
@@ -270,7 +270,7 @@ def test_no_rpc_reveals_or_changes_the_data_of_another_user(
 def test_an_id_of_another_user_is_not_found_in_any_field(
     watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person, name: str
 ) -> None:
-    """Try each of alice's IDs in each field that takes one, also those of her root folder and of internal objects."""
+    """Try each of Alice's IDs, including her root folder's and internal objects', in every ID field."""
     asked = with_fields(RPCS[name].ask(alice), session_token=bob.token)
     for kind, entry_id in alice.ids.items():
         because = f"{name} for {kind}"
@@ -318,7 +318,7 @@ def test_a_page_token_opens_no_other_list(stranger: grpc.Channel, carol: Person,
 def test_the_request_id_of_another_user_starts_a_separate_upload(
     stranger: grpc.Channel, alice: Person, bob: Person
 ) -> None:
-    """bob uploads with the same request_id, name and size as alice. He must get an upload of his own, not her reply."""
+    """Bob reuses Alice's `request_id`, name and size. He must get his own upload, not her response."""
     messages = list(upload_messages(bob.token, f"{alice.name}-file", CONTENT, request_id=alice.request_id))
     outcome = call(stranger, "FileService/UploadFile", messages)
     answer = pb.UploadFileResponse.FromString(outcome.replies[0])
@@ -338,7 +338,7 @@ def test_ending_ones_other_sessions_ends_nobody_elses(
         assert call(stranger, "AuthService/WhoAmI", [pb.WhoAmIRequest(session_token=token)]).status == status
 
 
-# Proof of an e-mail address
+# Email verification tokens
 
 
 NOT_PROOFS: dict[str, Callable[[Cluster, Person, Person], str]] = {
@@ -375,7 +375,7 @@ def _expired_proof(cluster: Cluster, person: Person) -> str:
 
 
 def _digest_of_proof(cluster: Cluster, person: Person) -> str:
-    cluster.prove(person.email)  # the earlier proof may have expired
+    cluster.prove(person.email)  # the earlier verification token may have expired
     return str(cluster.rows(f"SELECT digest FROM proof WHERE email = '{person.email}'")[0][0])
 
 
@@ -384,7 +384,7 @@ def _digest_of_proof(cluster: Cluster, person: Person) -> str:
 def test_without_a_proof_of_the_address_nothing_is_told_or_changed(
     cluster: Cluster, watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person, name: str, kind: str
 ) -> None:
-    """A session is not enough either, so a stolen one cannot close an account."""
+    """A session alone isn't enough, so a stolen session can't be used to close an account."""
     token = NOT_PROOFS[kind](cluster, alice, bob)
     asked = with_fields(RPCS[name].ask(alice), verification_token=token)
     with watch.nothing_changes(f"{name}, {kind}"):
@@ -410,9 +410,9 @@ def test_a_proof_is_of_its_own_address_only(
 def test_the_connection_that_verified_proves_that_address_once_and_to_nobody_else(
     cluster: Cluster, watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person
 ) -> None:
-    """Older clients send no verification token.
+    """Older clients don't send a verification token.
 
-    The gateway then accepts the connection on which the code was verified.
+    For them, the gateway trusts the connection on which the code was verified.
     """
     bobs, alices = pb.LoginRequest(email=bob.email), pb.LoginRequest(email=alice.email)
     closing_bob = pb.CloseAccountRequest(session_token=bob.token)
@@ -488,13 +488,13 @@ def test_a_machine_offers_its_own_half_only(
 def test_with_the_secret_a_machine_gets_what_it_asks_for(
     cluster: Cluster, stranger: grpc.Channel, node: grpc.Channel, carol: Person
 ) -> None:
-    """This shows that the requests are valid, so the refusals above are caused by the secret alone.
+    """Prove that the requests are valid, so the rejections above are due to the secret alone.
 
-    Deleting comes last.
+    The delete RPCs run last.
     """
     shown = [(rpc.SECRET_KEY, cluster_secret(cluster))]
-    # RenewCertificate needs a certificate, and test_joining.py tests it.
-    # A tunnel waits until it is used, and test_tunnels.py tests it.
+    # RenewCertificate needs a certificate, and is covered by test_joining.py. Tunnel blocks until the tunnel is used,
+    # and is covered by test_tunnels.py.
     others = {"NodeService/RegisterNode", "NodeService/RenewCertificate", "NodeService/Tunnel"}
     working = sorted(set(HALVES) - others, key=lambda name: "Delete" in name)
     for name in working:
@@ -512,7 +512,7 @@ def test_a_node_serves_no_people(cluster: Cluster, watch: Watch, node: grpc.Chan
         check_told_nothing(outcome, alice, name)
 
 
-# Operators
+# Admins
 
 
 @pytest.mark.parametrize("name", names(Needs.ADMIN_KEY))
@@ -529,19 +529,19 @@ def test_without_the_admin_key_nothing_is_told_or_changed(
 
 
 def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Channel, carol: Person) -> None:
-    """This shows that the requests are valid, so the refusals above are caused by the key alone."""
+    """Prove that the requests are valid, so the rejections above are due to the key alone."""
     works = {"ReconcilePayment": "UNAVAILABLE"}
     works |= dict.fromkeys(["SetPaymentReference", "RefundPayment"], "FAILED_PRECONDITION")
-    # The open payment is no transfer.
+    # The pending payment isn't a transfer.
     works |= dict.fromkeys(["ConfirmPayment", "RefusePayment"], "FAILED_PRECONDITION")
-    # Without a certificate authority; test_joining.py tests them with one.
+    # This cluster has no certificate authority. test_joining.py tests these RPCs with a CA.
     works |= {"InviteNode": "FAILED_PRECONDITION", "RevokeNode": "NOT_FOUND"}
     # The database is neither empty nor restored.
     works |= dict.fromkeys(
         ["RestoreMetadata", "RestoreNewerState", "ReconcileCluster", "ReviewRestoredAccess"], "FAILED_PRECONDITION"
     )
-    works["RemoveUser"] = "INVALID_ARGUMENT"  # not confirmed, because the other calls need the account
-    works["BeginImport"] = "PERMISSION_DENIED"  # only with the server's secrets
+    works["RemoveUser"] = "INVALID_ARGUMENT"  # unconfirmed, because the other requests need the account
+    works["BeginImport"] = "PERMISSION_DENIED"  # requires the server's secrets
     works["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts
     for name in names(Needs.ADMIN_KEY):
         outcome = call(stranger, name, RPCS[name].ask(carol))

@@ -1,4 +1,4 @@
-"""Every RPC, called with each kind of access key."""
+"""Test every RPC with each kind of access key."""
 
 from __future__ import annotations
 
@@ -49,7 +49,10 @@ def watch(cluster):
 
 
 def holder(owner, **options):
-    """Return the owner with a key in place of the session. Its first use, which changes its row, is over."""
+    """Return a copy of the owner that authenticates with a new access key instead of a session.
+
+    A key's first use updates its database row, so this uses the key once and waits for that write.
+    """
     added = owner.user.add_key(**options)
     user = replace(owner.user, token=added.key)
     user.ls()

@@ -1,4 +1,4 @@
-"""Let one user overload the gateway, and check that another user is served before the overload ends."""
+"""Test that other users are still served while one user overloads the gateway."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ def use_drive(user: User) -> None:
 
 @pytest.fixture
 def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a cluster with the default limits, except for calls per peer, because all test users share one address."""
+    """Start a cluster with default limits, except the per-peer call limit: all users share one IP address."""
     settings = {"limits_tries_per_hour": 30, "limits_codes_per_hour": 10, "limits_peer_calls_per_second": 1_000_000}
-    # No idle stream is dropped during a test, so a call that waited for one would fail.
+    # Idle streams never time out during a test, so a request that was blocked by one would fail.
     return make_cluster(nodes=2, capacity_gb=200, drive_silence_s=600, **CALM, **settings)
 
 
@@ -74,7 +74,7 @@ def wait_for_uploads(user: User) -> None:
 
 
 def test_a_thousand_idle_streams_do_not_delay_other_users(cluster: Cluster, mallory: User, bob: User) -> None:
-    """Half of the streams send the beginning of an upload and stop. The others send nothing."""
+    """Half of the streams start an upload and then stall. The other half send nothing."""
     over = threading.Event()
     channels = [own_channel(cluster) for _ in range(10)]
     try:

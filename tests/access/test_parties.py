@@ -1,4 +1,4 @@
-"""Device tokens, and the share of an address that one party gets."""
+"""Test device tokens, and how clients behind one IP address share its rate limit."""
 
 from __future__ import annotations
 

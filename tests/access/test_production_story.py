@@ -1,4 +1,4 @@
-"""A stranger and a program reach only what they were given, with the production defaults."""
+"""Test that, with production defaults, other users and access keys can access only what they were granted."""
 
 from dataclasses import replace
 

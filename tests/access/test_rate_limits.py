@@ -1,4 +1,4 @@
-"""Rate limits, and the host that a client's calls are counted for."""
+"""Test rate limits, and which host a client's requests are counted against."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.quick
 
 
 def taken(rule: RateLimit, moments: list[int]) -> list[int]:
-    """Ask for a turn at each of these moments, and return those at which the rule allows one."""
+    """Make a request at each timestamp, and return the timestamps at which the rule allowed it."""
     due_at, took = 0, []
     for moment in moments:
         due_at, wait = take_turn(rule, due_at, moment)

@@ -1,4 +1,4 @@
-"""A running download or upload stops when its session, key, share or link ends."""
+"""Test that a transfer in progress stops when its session, key, share or link is no longer valid."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-LONG = 64 * MIB  # more than the buffers between gateway and client hold
+LONG = 64 * MIB  # larger than the buffers between the gateway and the client
 
 
 @dataclass(frozen=True)
 class Scene:
-    """A folder with the long file a.bin and the short file z.txt, which a guest may write to."""
+    """A folder that a guest can edit, containing the large file a.bin."""
 
     owner: User
     guest: User
@@ -73,7 +73,7 @@ ENDS: dict[str, tuple[Callable[[Scene], None], str]] = {
 
 
 def rest_of(answer: Any) -> bytes:
-    """Return what a response still delivers before it ends or breaks off."""
+    """Read the rest of a response, until it ends or the connection is dropped."""
     pieces = []
     with suppress(ProtocolError):
         while piece := answer.raw.read1(MIB):
@@ -112,7 +112,7 @@ def test_a_download_by_webdav_stops_with_its_share(scene: Scene) -> None:
 def test_a_zip_has_nothing_that_was_stored_after_its_end(calm: Cluster, by_link: bool) -> None:
     user = someone(calm)
     folder = user.mkdir("folder")
-    # Each file is too short for a check of its own. Together they are more than the buffers hold.
+    # Each file is too small to trigger its own access check, but together they exceed the buffers.
     first = user.upload("a00", bytes(MIB), folder=folder).file_id
     for number in range(1, 16):
         calm.files.CopyFile(

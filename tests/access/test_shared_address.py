@@ -1,4 +1,4 @@
-"""500 honest people and an abuser behind one address, with the default limits."""
+"""Test the default limits with 500 legitimate users and one abuser behind the same IP address."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ def test_one_stranger_cannot_lock_a_customer_out_and_many_cannot_lock_out_her_ow
 
 @pytest.fixture
 def mailing(make_cluster, tmp_path):
-    """A cluster with the default limits, and its mail server."""
+    """A cluster with the default limits, and its email server."""
     with MailServer(Certificate.make(tmp_path)) as server:
         yield make_cluster(nodes=1, web_port=free_port(), **CALM | DEFAULTS, **server.variables()), server
 
@@ -177,7 +177,7 @@ def test_operators_get_in_beside_somebody_who_guesses_and_stay_in_beside_many(ma
 
 def test_slow_senders_to_one_drop_link_all_arrive_beside_one_who_sends_too_many(make_cluster):
     senders, data = PEOPLE, content(50_000)
-    # The first senders stay silent until the last ones have begun.
+    # The first senders are idle until the last senders have started, so they mustn't time out.
     cluster = make_cluster(nodes=2, web_port=free_port(), drive_silence_s=600, **CALM)
     owner = someone(cluster)
     folder = owner.mkdir("in")
@@ -194,7 +194,7 @@ def test_slow_senders_to_one_drop_link_all_arrive_beside_one_who_sends_too_many(
         for number in range(20):
             begin(stack, f"abuse{number}", cookies)
         lines, opened = [], "SELECT count(*) FROM upload WHERE state = 'open'"
-        while len(lines) < senders:  # in groups, because a slow machine would answer all at once with "overloaded"
+        while len(lines) < senders:  # in batches, or a slow machine would respond with "overloaded"
             lines.extend([begin(stack, f"file{len(lines) + number}", "") for number in range(50)])
             cluster.wait(lambda: cluster.rows(opened) == [(20 + len(lines),)])
         owner.upload("the owner does not wait", data)

@@ -1,4 +1,7 @@
-"""Operators change quotas and disable accounts, which affects sessions and running uploads. Tested on both engines."""
+"""Test admins changing quotas and disabling accounts, including the effect on sessions and uploads in progress.
+
+The tests run on both database engines.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ def enable(database: Meta, person: Caller) -> str:
 
 
 def log_in(database: Meta, person: Caller) -> str:
-    """Sign in, and return the digest of the session's token."""
+    """Sign in and return the session token's digest."""
     new = session()
     database.run(accounts.log_in, person.email, database.prove(person.email), new)
     return new.digest
@@ -113,7 +116,7 @@ def test_a_disabled_account_is_signed_out_everywhere_and_stays_out(database: Met
     proof = database.prove(alice.email)
     with pytest.raises(AccountDisabled):
         database.run(accounts.enroll, alice.email, "Alice", proof, session(), OvercommitPolicy(GB, 1, 1.0))
-    assert newest(database, "user.disabled")["sessions_ended"] == 3  # including the one begun by the enrolment
+    assert newest(database, "user.disabled")["sessions_ended"] == 3  # including the session created at sign-up
 
 
 def test_an_ended_session_tells_of_the_disabling_and_never_works_again(database: Meta, alice: Caller) -> None:
@@ -129,7 +132,7 @@ def test_an_ended_session_tells_of_the_disabling_and_never_works_again(database:
 
 def test_a_session_that_came_to_be_all_the_same_lets_nobody_in(database: Meta, alice: Caller) -> None:
     digest = log_in(database, alice)
-    database.sql("UPDATE account SET disabled_at = 1")  # as if both had happened at the same time
+    database.sql("UPDATE account SET disabled_at = 1")  # simulate a sign-in racing with the disabling
     with pytest.raises(AccountDisabled):
         database.read(accounts.find_caller, digest)
 
@@ -196,7 +199,7 @@ def test_of_a_commit_and_the_action_at_once_the_file_is_there_or_refused(databas
 
 
 def test_others_still_write_where_the_disabled_person_shared(database: Meta, alice: Caller) -> None:
-    """Only the account of the person who uploads must be enabled. What a disabled owner has shared stays available."""
+    """Only the uploader's account has to be enabled. Disabling another account doesn't block the upload."""
     bob = database.enroll()
     upload_id = database.begin(bob, "b", 1)
     database.send(upload_id, 0, 1)

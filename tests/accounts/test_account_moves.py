@@ -1,4 +1,4 @@
-"""An account gets another address or is removed, and nothing of it stays with the old address."""
+"""Test changing an account's email address and removing an account. Nothing may stay tied to the old address."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test limits, sessions and account settings at a real gateway."""
+"""Test rate limits, sessions and account settings against a real gateway."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
 
 @pytest.fixture
 def strict(make_cluster: Callable[..., Cluster]) -> Callable[..., Cluster]:
-    """Start gateways without nodes. The test passes the limits as settings."""
+    """Return a factory for gateways that have no nodes by default. Tests pass the limits as settings."""
     return lambda **settings: make_cluster(**{"nodes": 0, **settings})
 
 
@@ -69,7 +69,7 @@ def events(cluster: Cluster, kind: str) -> list[dict[str, Any]]:
 
 
 def seconds_told(failure: grpc.RpcError) -> int:
-    """Return the waiting time in seconds from the error, after checking that its text and its metadata agree."""
+    """Return the error's retry delay in seconds, after checking that its message and metadata agree."""
     told = dict(failure.trailing_metadata())[rpc.WAIT_KEY]  # type: ignore[attr-defined]
     assert f"{told} s" in failure.details()  # type: ignore[attr-defined]
     return int(told)
@@ -82,7 +82,7 @@ def failure_of(work: Callable[[], object]) -> grpc.RpcError:
     return caught.value
 
 
-# Limits
+# Rate limits
 
 
 def test_the_next_code_comes_after_the_wait_and_the_first_stays_good(strict: Callable[..., Cluster]) -> None:
@@ -217,7 +217,7 @@ def test_when_a_session_was_last_used_is_not_written_at_each_call(cluster: Clust
     assert cluster.rows(query) == written, "not with every call"
 
 
-# Name, export and closing
+# Changing the name, exporting data and closing the account
 
 
 def test_a_person_can_be_called_otherwise(cluster: Cluster) -> None:
@@ -288,7 +288,7 @@ def test_when_its_time_is_over_a_closed_account_goes_with_its_files(make_cluster
         alice.names()
     unneeded = f"chunk_id = '{chunk_id}' AND unreferenced_at IS NOT NULL"
     cluster.wait(lambda: cluster.rows(f"SELECT 1 FROM chunk WHERE {unneeded}"), what="its chunk to be needed no more")
-    # As if it had been unused since 1970, so its grace period is over.
+    # Pretend that the chunk has been unreferenced since 1970, so that its grace period is over.
     cluster.change(f"UPDATE chunk SET unreferenced_at = 1 WHERE {unneeded}")
     cluster.wait(lambda: not cluster.holders(chunk_id), what="its chunk to go from the nodes")
     again = cluster.enroll("alice@example.org")
@@ -318,7 +318,7 @@ def test_who_did_what_from_where_is_in_the_record_and_no_secret_is(make_cluster:
         cluster.wait(lambda: any(where.items() <= event.items() for event in events(cluster, kind)), what=kind)  # noqa: B023
     assert len(events(cluster, "refused.session_ended")) == 1, "a flood of refusals does not fill the database"
     secrets = [proof, token, alice.token, cluster.data.joinpath("secrets", "digest.key").read_text().strip()]
-    # The same six digits may occur in a longer number or digest by chance.
+    # The same six digits could appear by chance inside a longer number or a digest.
     code_alone = rf"(?<![0-9a-f]){code}(?![0-9a-f])"
     tables = [name for (name,) in cluster.rows("SELECT name FROM sqlite_master WHERE type = 'table'")]
     kept = "\n".join(str(row) for table in tables for row in cluster.rows(f"SELECT * FROM {table}"))

@@ -1,4 +1,4 @@
-"""Rate limits, sessions, data exports and the closing of accounts, in the metadata."""
+"""Test rate limits, sessions, data exports and account closure in the metadata layer."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ SECOND = 1_000_000
 ONCE = RateLimit("once", HOUR, 1)
 
 
-# Limits
+# Rate limits
 
 
 def test_of_many_at_once_as_many_come_through_as_may(database: Meta) -> None:
@@ -75,7 +75,7 @@ def test_a_used_challenge_is_refused_until_it_has_expired_and_is_then_forgotten(
 
 
 def test_a_turn_is_taken_also_while_the_last_one_is_forgotten(database: Meta) -> None:
-    brief = RateLimit("brief", 1, HOUR)  # limits nobody, so every sweep deletes its row
+    brief = RateLimit("brief", 1, HOUR)  # never limits anyone, so every sweep deletes its row
     for _ in range(25):
         answers = database.race([functools.partial(rate_limits.take, [brief]), rate_limits.sweep] * 4)
         assert answers[::2] == [0] * 4
@@ -147,7 +147,7 @@ def test_a_session_that_runs_out_is_an_event(database: Meta, alice: Caller) -> N
     assert (database.run(Session.select().count), database.events("session.expired")) == (0, 1)
 
 
-# Closing
+# Closing an account
 
 
 def proven(database: Meta, who: Caller) -> str:

@@ -1,4 +1,4 @@
-"""Test the shell's commands for accounts: signing up and in, sessions, expired sessions, and account settings."""
+"""Test the shell's account commands: signing up and in, sessions, expired sessions and account settings."""
 
 from __future__ import annotations
 
@@ -40,14 +40,14 @@ def running(cluster: Cluster) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module")
 def hasty(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Start a gateway that sends a new code at every request."""
+    """Start a gateway that sends a new code on every request."""
     folder = tmp_path_factory.mktemp("hasty")
     yield from running(Cluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **CALM))
 
 
 @pytest.fixture(scope="module")
 def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Start a gateway that limits how often codes are sent, and allows three attempts."""
+    """Start a gateway that limits how often codes are sent and allows three attempts per hour."""
     folder = tmp_path_factory.mktemp("patient")
     yield from running(
         Cluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=30, limits_tries_per_hour=3, **CALM)
@@ -66,7 +66,7 @@ def waiting(patient: Cluster, tmp_path: Path) -> Person:
 
 @pytest.fixture
 def alice(person: Person) -> User:
-    """Sign a new user in at this shell."""
+    """Create a user and sign them in to this shell."""
     user = person.cluster.enroll(f"alice-{person.folder.name}@example.org", "Alice Ndi")
     person.is_signed_in_as(user)
     return user
@@ -121,14 +121,14 @@ def test_a_code_that_was_asked_for_elsewhere_is_enough_to_enter(waiting: Person)
     assert "Welcome, Somebody" in told
     assert "a moment ago" in told
     assert "Too many" not in told
-    assert waiting.cluster.login("elsewhere@example.org")  # a used code delays no other
+    assert waiting.cluster.login("elsewhere@example.org")  # once a code is used, there's no wait for the next
 
 
 def test_a_shell_that_has_signed_in_before_gets_its_own_code_and_takes_one_from_elsewhere(waiting: Person) -> None:
     email, cluster = "regular@example.org", waiting.cluster
     waiting.shell("enroll", email, "Regular", said=f"{cluster.send_code(email)}\n")
     waiting.shell("logout")
-    elsewhere = cluster.send_code(email)  # a stranger's request would now delay the next code by 30 s
+    elsewhere = cluster.send_code(email)  # an unknown device would now have to wait 30 s for a code
     told = waiting.shell("login", email, said=f"{elsewhere}\n")
     assert f"You're signed in as {email}" in told
     assert "a moment ago" not in told
@@ -261,7 +261,7 @@ def test_without_a_terminal_an_ended_session_fails_and_the_address_stays_known(p
     assert f"signed in as {alice.email}" in person.sign_in("login")
 
 
-# The account
+# Account settings
 
 
 def test_a_name_is_changed_and_shown(person: Person, alice: User) -> None:

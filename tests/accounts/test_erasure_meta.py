@@ -1,4 +1,4 @@
-"""What the removal of an account erases at once, and that other accounts lose nothing by it."""
+"""Test what removing an account erases immediately, and that other accounts are unaffected."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The people of a family's drive see each other, and their devices confirm its time. Customers do neither."""
+"""Test that users of a family server can see each other and confirm its clock from their devices.
+
+Customers of a server that sells storage can do neither.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from support.processes.rounds import CLOCK_CHECK
 from support.program import free_port
 from support.settings import CALM
 
-# The proxy reports this address of a phone. It is reserved for documentation, so this machine does not have it.
+# The phone's IP address, as reported by the proxy. It's reserved for documentation, so it can't belong to this machine.
 PHONE = "198.51.100.7"
 TIME_OFF = timedelta(weeks=5)
 

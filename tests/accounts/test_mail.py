@@ -1,4 +1,4 @@
-"""Test sign-in codes by mail: the message, faulty mail servers, and a gateway that sends codes."""
+"""Test emailing sign-in codes: the message, misbehaving email servers, and a gateway that sends codes."""
 
 from __future__ import annotations
 
@@ -39,8 +39,8 @@ pytestmark = pytest.mark.slow
 
 CODE = "550123"
 ALICE = "alice@example.org"
-SOON_S = 0.2  # a timeout in seconds that is meant to be reached
-FOREVER_S = 100.0  # a timeout in seconds that is never reached
+SOON_S = 0.2  # a timeout that is meant to expire
+FOREVER_S = 100.0  # a timeout that never expires in real time
 HEADERS = ["From", "To", "Subject", "Date", "Message-ID", "Auto-Submitted", "MIME-Version", "Content-Type"]
 
 
@@ -57,7 +57,7 @@ def server(certificate: Certificate) -> Iterator[MailServer]:
 
 @pytest.fixture
 def log(caplog: pytest.LogCaptureFixture) -> Iterator[list[str]]:
-    """Collect the log lines about mail. After the test, check that none contains a code or a password."""
+    """Collect the mailer's log lines. After the test, check that none contains a code or a password."""
     lines: list[str] = []
     handler = logging.Handler()
     handler.emit = lambda record: lines.append(f"{record.levelname} {handler.format(record)}")  # type: ignore[method-assign]
@@ -77,7 +77,7 @@ def send(settings: Mail, email: str = ALICE, code: str = CODE) -> None:
 
 
 def fail(settings: Mail, email: str = ALICE) -> float:
-    """Send a code, which must fail, and return the seconds that it took."""
+    """Send a code, check that sending fails, and return the elapsed time in seconds."""
     started = time.monotonic()
     with pytest.raises(MailFailed) as failed:
         send(settings, email)
@@ -89,7 +89,7 @@ def fail(settings: Mail, email: str = ALICE) -> float:
 
 
 def hung_up(server: MailServer) -> None:
-    """Wait until the server has no open connection."""
+    """Wait until the server has no open connections."""
     wait_until(lambda: not server.transports, "the client hanging up")
 
 
@@ -110,7 +110,7 @@ def test_a_notice_with_an_https_address_offers_unsubscribing_by_one_click(server
     [
         ("abcd\u00a0efgh\u00a0ijkl\u00a0mnop", "abcdefghijklmnop"),
         ("abcd efgh\u202fijkl mnop\u00a0", "abcdefghijklmnop"),
-        # Plain spaces may be part of a password at another provider, and Gmail ignores them.
+        # Keep ordinary spaces: Gmail ignores them, and with other providers they may be part of the password.
         ("abcd efgh ijkl mnop", "abcd efgh ijkl mnop"),
     ],
 )
@@ -207,7 +207,7 @@ def test_too_many_login_attempts_are_a_wait_and_no_wrong_password(clock: MovedCl
     asyncio.run(waiting())
 
 
-# Errors of the server
+# Server errors
 
 
 def test_a_wrong_password_is_told_to_the_operator_only(server: MailServer, log: list[str]) -> None:
@@ -248,7 +248,7 @@ def test_a_certificate_for_another_machine_gets_no_password(tmp_path: Path, log:
 
 
 def test_without_starttls_no_password_is_told(certificate: Certificate, log: list[str]) -> None:
-    """Somebody between client and server may have removed STARTTLS from the server's reply."""
+    """A man-in-the-middle may have stripped STARTTLS from the server's response."""
     with MailServer(certificate, "plain") as server:
         fail(server.settings(security="starttls"))
     assert server.passwords == []
@@ -290,7 +290,7 @@ def test_certificates_that_cannot_be_read_are_told_at_the_start(tmp_path: Path) 
             Mailer(Mail(user=USER, ca_file=str(file)))
 
 
-# Servers that do not answer
+# Unresponsive servers
 
 
 @pytest.mark.parametrize("manner", ["silent", "trickling"])
@@ -300,8 +300,8 @@ def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(
 ) -> None:
     with MailServer(certificate, speaks) as server:
         server.manner = manner
-        # With "ssl" the client starts TLS at once. A silent server that expects STARTTLS then leaves the handshake
-        # hanging.
+        # With "ssl", the client starts TLS immediately, so the handshake hangs against a silent server that expects
+        # STARTTLS.
         for security in {"ssl", speaks} if manner == "silent" else {speaks}:
             assert fail(server.settings(timeout_s=SOON_S, security=security)) >= SOON_S
             hung_up(server)
@@ -310,11 +310,11 @@ def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(
 
 @pytest.fixture
 def deaf() -> Iterator[int]:
-    """Return a port that does not even accept connections, because its queue is full."""
+    """Return a port on which connection attempts hang, because its listen backlog is full."""
     with closing(socket.socket()) as full, closing(socket.socket()) as first, closing(socket.socket()) as second:
         full.bind((HOST, 0))
         full.listen(0)
-        for line in (first, second):  # the first connection fills the queue, and the second one waits forever
+        for line in (first, second):  # the first connection fills the backlog, and the second waits forever
             line.setblocking(False)
             line.connect_ex(full.getsockname())
         yield full.getsockname()[1]
@@ -340,7 +340,7 @@ def test_a_hanging_send_holds_up_nobody_else(server: MailServer, log: list[str])
     server.stuck.add(ALICE)
 
     async def beside() -> None:
-        # With a single thread, the test would hang if sending a mail occupied one.
+        # With only one executor thread, the test would hang if sending an email used that thread.
         asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
         with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=0.01)) as mailer:
             hanging = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(mail.CONNECTIONS - 1)]
@@ -423,13 +423,13 @@ def test_a_mailer_that_is_closed_leaves_no_connection(server: MailServer) -> Non
     asyncio.run(close())
 
 
-# Addresses that could change the message
+# Header injection through email addresses
 
 
 @pytest.mark.parametrize(
     "email",
     [
-        # Python 3.11 would decode this to a line break and another header.
+        # Python 3.11 would decode this into a line break and an extra header.
         "=?utf-8?q?x=0abcc=3a_mallory=40example.org?=@example.org",
         "=?utf-8?q?mallory=40example.org=2c_x?=@example.org",
         "alice@example.org\r\nBcc: mallory@example.org",
@@ -453,7 +453,7 @@ def test_every_other_address_stands_in_one_header_as_it_is(local: str) -> None:
         assert [address.addr_spec.replace('"', "") for address in composed["To"].addresses] == [email]
 
 
-# A gateway that sends codes by mail
+# A gateway that sends codes by email
 
 
 def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cluster], server: MailServer) -> None:
@@ -499,7 +499,7 @@ def test_a_gateway_stops_soon_though_a_mail_hangs(make_cluster: Callable[..., Cl
     server.stuck.add(ALICE)
     asking = mailing.auth.SendOTP.future(pb.SendOTPRequest(email=ALICE), timeout=CALL_S)
     mailing.wait(lambda: server.passwords, what="the mail under way")
-    assert mailing.stop_gateway() == 0  # stopping does not wait for the mail that hangs
+    assert mailing.stop_gateway() == 0  # shutdown doesn't wait for the stuck email
     assert asking.exception() is not None
 
 

@@ -1,4 +1,4 @@
-"""The daily budget of mails and their order, on both engines."""
+"""Test the daily email budget and email priorities on both database engines."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ NOBODY = "nobody@example.org"
 def granted(
     database: Meta, email: str, device: str, *, is_known: bool = False, count: int = 10, host: str = "192.0.2.1"
 ) -> list[Grant]:
-    """Ask for many mails at once from one device of a carrier, and return what is not refused."""
+    """Request `count` emails concurrently from one device, and return the grants that weren't rejected."""
     visitor = Visitor(host=host, device=device, email_marks=(email_mark(device, email),) if is_known else ())
     answers = database.race([lambda: mail_budget.take(BUDGET, new_id(), email, visitor)] * count)
     return [answer for answer in answers if not isinstance(answer, MailBudgetSpent)]
@@ -57,7 +57,7 @@ def warning(database: Meta) -> str:
 
 
 def mailed(database: Meta, budget: MailBudget = BUDGET) -> list:
-    """Send all that may leave."""
+    """Send every notification email that is due and within the budget, and return the digests sent."""
     found = []
     while database.read(notices.is_any_due):
         if digest := database.run(notices.take, 1, budget, UTC):
@@ -78,7 +78,7 @@ def test_each_rank_leaves_a_part_of_the_budget_to_those_above_it(database: Meta)
     assert granted(database, young, "a stranger") == [Grant.NO_MAIL] * 5
     assert warning(database) == "mail_budget.established"
     assert granted(database, bob, "new phone") == [Grant.RESERVE] * 4
-    assert granted(database, alice, "a stranger") == []  # his network has left many codes unused
+    assert granted(database, alice, "a stranger") == []  # this network has left many codes unused
     assert granted(database, carl, "his", is_known=True) == [Grant.RESERVE] * 5
     assert [one.kind for one in mailed(database)] == ["receipt"]
     assert granted(database, alice, "her new phone", host="198.51.100.1") == [Grant.RESERVE] * 2
@@ -101,10 +101,11 @@ def test_each_network_gets_two_codes_for_newcomers_after_an_abuser_has_taken_the
     spend_what_anybody_gets(database)
     database.sql(f"DELETE FROM mailed_code WHERE rank = {Rank.FIRST:d}")
     assert [mails(host) for host in ("192.0.2.1", "2001:db8:1:1::/64", "2001:db8:1:2::/64")] == [0, 2, 0]
-    for person, count in ((database.enroll(), 0), (paying(database), 1)):  # only her sign-in leaves it to a newcomer
+    # only the paying user's sign-in frees a code for a newcomer
+    for person, count in ((database.enroll(), 0), (paying(database), 1)):
         database.run(mail_budget.code_used, person.email, Visitor(host="192.0.2.1"), [])
         assert mails("192.0.2.1") == count
-    assert mails("198.51.100.1") == 0  # a twelfth of the budget is the most
+    assert mails("198.51.100.1") == 0  # capped at a twelfth of the budget
 
 
 def test_an_announcement_reaches_every_account_over_days_and_lets_receipts_pass(database: Meta) -> None:
@@ -154,7 +155,7 @@ def test_a_warning_that_is_tried_again_does_not_wait_for_the_budget_of_a_later_n
     database.run(queue.fail, digest.attempt, "mail_failed", is_fault=False)
     database.run(notices.failed, digest)
 
-    # This one ranks as news, for which this budget has nothing.
+    # This notification is ranked as news, and this budget allows no news emails.
     database.run(notices.add, person.email, ending)
     sent = mailed(database, without_news)
     database.age("job", "due_at", HOUR)

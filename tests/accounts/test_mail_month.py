@@ -1,4 +1,4 @@
-"""A month of a drive with 1,000 paying customers, 300 mails a day and one abuser, on a moved clock."""
+"""Simulate a month on a server with 1,000 paying customers, a budget of 300 emails a day and one abuser."""
 
 from __future__ import annotations
 
@@ -33,16 +33,17 @@ from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import GB
 from support.metadata.payments import PLENTY
 
-CUSTOMERS, DAYS, SIGN_INS, NEWCOMERS = 1000, 30, 112, 4  # the last two: in a day
+CUSTOMERS, DAYS, SIGN_INS, NEWCOMERS = 1000, 30, 112, 4  # sign-ins and newcomers are per day
 ABUSE_DAY, ABUSERS_ACCOUNTS = 3, 47
-# Until this day the abuser has any number of IP addresses. Then he has five, and knows every customer's address.
+# Before `LIST_DAY`, the abuser has unlimited IP addresses. From then on, they have five, and know every customer's
+# email address.
 LIST_DAY, ABUSERS_HOSTS, CARRIERS_HOSTS = 12, 5, 200
 DAY_HOURS = range(7, 21)
 KINDS = {f"{notice.subject} / {Locale('fr').tr(notice.subject)}": notice for notice in (Receipt, PlanEnding, PlanEnded)}
 
 
 class Drive:
-    """The gateway's own sign-in and notices. Its mail service records the hour of each mail."""
+    """The gateway's real sign-in and notification code, with a fake mailer that counts emails per hour."""
 
     def __init__(self, database):
         self.database, self.hour, self.dice = database, 0, random.Random(1)
@@ -66,13 +67,13 @@ class Drive:
             self.renewing.append(email)
 
     async def ask(self, email, host, *, is_own_device=False):
-        """Ask for a code, and return it if its mail came."""
+        """Request a code, and return it if the email arrived."""
         device = f"{self.dice.getrandbits(64):x}"
         marks = (email_mark(device, email),) if is_own_device else ()
         VISITOR.set(Visitor(host=host or device, device=device, email_marks=marks))
         with suppress(TooMany):
             await self.accounts.send_code(email, language="fr")
-            await asyncio.sleep(0)  # a mail from the reserve is not waited for
+            await asyncio.sleep(0)  # emails from the reserve are sent in the background
         return self.codes.pop(email, None)
 
     async def prove(self, email, host, *, is_own_device=False):
@@ -84,7 +85,7 @@ class Drive:
         return proof and (await self.accounts.enroll(email, "Somebody", proof))[1]
 
     async def abuse(self, customers):
-        """Take every mail that is left: with new accounts, their sign-ins and shares, and with codes for customers."""
+        """Use up the remaining email budget with new accounts, their sign-ins and shares, and customers' codes."""
         own, host = self.abusers, f"192.0.2.{self.hour % ABUSERS_HOSTS}" if self.hour >= 24 * LIST_DAY else ""
         while len(own) < ABUSERS_ACCOUNTS and (account := await self.join(f"mallory{len(own)}@example.net", host)):
             own.append(account)
@@ -109,12 +110,12 @@ def order(account_id, **columns):
 
 
 def renew(account_id):
-    """Complete a payment for a month, as the gateway does when Campay reports it."""
+    """Complete a payment for one month, as the gateway does when Campay reports it."""
     assert crediting.complete(order(account_id, state="processing"), account_id)
 
 
 def add_customer(email, until_at):
-    """Store an account whose month ends at this moment. Return its ID, and how many reminders it has had."""
+    """Create an account whose plan expires at `until_at`. Return its ID and the number of reminders sent."""
     account_id, paid_at = create(email, "A Customer", GB).account_id, until_at - 30 * DAY_US
     payment_id = order(account_id, state="completed", completed_at=paid_at)
     grant = {"storage_bytes": GB, "granted_at": paid_at, "is_timed": True}
@@ -125,14 +126,17 @@ def add_customer(email, until_at):
 
 
 def settle():
-    """Settle the plans that have reached a reminder or their end. A daily look at the others would change nothing."""
+    """Settle the plans that are due a reminder or have expired.
+
+    Checking the other plans daily wouldn't change anything.
+    """
     days = Case(Plan.reminders, list(enumerate(REMINDER_DAYS)), 0)
     for plan in list(Plan.select().where(Plan.storage_bytes > 0, Plan.until_at - days * DAY_US <= now())):
         plans.settle(plan.account_id)
 
 
 async def live(drive, customers, clock):
-    """Let a month pass. A customer renews in the daytime, and only after her second reminder has come."""
+    """Simulate a month. Customers renew in the daytime, and only after their second reminder arrives."""
     database, dice, emails = drive.database, drive.dice, list(customers)
     hosts = [f"198.51.100.{number}" for number in range(CARRIERS_HOSTS)]
     sign_ins = Counter(24 * dice.randrange(DAYS) + dice.choice(DAY_HOURS) for _ in range(DAYS * SIGN_INS))
@@ -140,7 +144,7 @@ async def live(drive, customers, clock):
         day, hour = divmod(drive.hour, 24)
         if day >= ABUSE_DAY:
             await drive.abuse(emails)
-        clock.advance(60)  # or a customer would have to use the code that he has just requested for her
+        clock.advance(60)  # otherwise a customer would have to use the code that the abuser just requested
         for _ in range(sign_ins[drive.hour]):
             if not await drive.prove(
                 email := dice.choice(emails), dice.choice(hosts), is_own_device=dice.random() < 0.7

@@ -1,4 +1,4 @@
-"""The decision about a sign-in code while the budget of mails runs short, case by case."""
+"""Test how each kind of sign-in code request is handled when the email budget is running low."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One notice reaches a customer by mail, in the list, in a sync app and by SMS."""
+"""Test that a notification reaches a customer by email, in the notification list, in a sync app and by SMS."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ TIERS = [{"tier_id": "week", "name": "Photos", "storage_mb": 1536, "price_xaf": 
 
 @pytest.fixture
 def drive(make_cluster, tmp_path, httpserver):
-    """A drive that sells and sends SMS, its mail server, and a customer who has signed in in French."""
+    """A cluster that sells storage and sends SMS, its email server, and a customer signed in in French."""
     with MailServer(Certificate.make(tmp_path)) as server, SandboxServer(pace=0.1) as campay:
         settings = {
             **server.variables(),
@@ -110,7 +110,7 @@ def test_the_end_of_a_plan_reaches_the_customer_every_way_in_french_and_in_her_t
     ending, receipt = app.ocs("GET", NOTIFICATIONS)
     assert re.fullmatch(r"Essai : [\d\s]+FCFA pour 1,5\sGo, jusqu'au \d+ \w+\.? \d+\nMerci\.", receipt["message"])
     assert re.match(line, ending["message"])
-    assert App(user).ocs("GET", NOTIFICATIONS) == []  # the key of a program
+    assert App(user).ocs("GET", NOTIFICATIONS) == []  # a key that isn't for a device
     app.ocs("DELETE", f"{NOTIFICATIONS}/{ending['notification_id']}")
     assert (app.ocs("GET", NOTIFICATIONS), listed(user).unread) == ([receipt], 1)
 
@@ -119,7 +119,7 @@ def test_the_end_of_a_plan_reaches_the_customer_every_way_in_french_and_in_her_t
     mail_about(cluster, server, "a expiré")
     cluster.change("UPDATE listed_notice SET created_at = created_at - 7200000000 WHERE kind = 'plan_ended'")
     cluster.wait(lambda: any("unsent SMS" in one.part("plain") for one in server.received), what="the alert")
-    assert len(httpserver.log) == 1  # the day's budget
+    assert len(httpserver.log) == 1  # the daily SMS budget is used up
 
 
 def test_a_reader_without_an_account_stops_mails_about_shares_and_the_operator_learns_of_waiting_mail(drive):
@@ -158,13 +158,13 @@ def test_one_tap_in_her_mail_program_stops_announcements_and_nothing_else(drive)
     assert "List-Unsubscribe" not in mail_about(cluster, server, "Votre code").message
     admin(cluster, "site", "announce", "--en", "We stop on Sunday.", "--yes")
     mail = mail_about(cluster, server, "We stop on Sunday.")
-    # Mail programs do not decode this header, so it is read as it was sent.
+    # Email clients don't decode this header, so check the raw value.
     (url,) = re.fullmatch(r"<(http\S+)>", dict(mail.message.raw_items())["List-Unsubscribe"]).groups()
     assert "List-Unsubscribe-Post" not in mail.message, "one click is invalid on plain HTTP"
     assert url.replace("?token=", "#") in mail.part("plain")
 
     one_click = {"data": {"List-Unsubscribe": "One-Click"}, "timeout": CALL_S}
-    assert requests.get(url, timeout=CALL_S).ok  # as a mail scanner does
+    assert requests.get(url, timeout=CALL_S).ok  # as an email scanner would
     assert requests.post(url.replace("announcements-", ""), **one_click).status_code == 404
     assert listed(user).wants_announcement_mails
     assert requests.post(url, **one_click).status_code == 200

@@ -1,4 +1,4 @@
-"""A drive without mail, where an operator gives each person a sign-in link."""
+"""Test a server that can't send email, where an admin gives each user a sign-in link."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _numbers = itertools.count(1)
 
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster):
-    # Mails leave the queue in the rounds of the upkeep, which a calm cluster makes once an hour.
+    # Emails are dequeued during maintenance runs, which `CALM` would schedule only once an hour.
     settings = {**HOME, "upkeep_round_s": 0.2}
     return make_shared_cluster(nodes=1, drive_new_account_mb=1, web_port=free_port(), **settings)
 
@@ -164,7 +164,8 @@ def test_a_user_name_is_enough_for_sharing_if_it_has_an_account(drive, email, tm
     def recipients():
         return re.findall(r"\w+(?=@no-mail.invalid)", parent.here("shares"))
 
-    # A name in a list of addresses belongs to somebody whose address is missing, and may be a namesake's.
+    # A bare name in a list of email addresses stands for someone whose address is missing. A user with the same name
+    # may be a different person.
     parent.here("share", "Ida\nbob@example.org", "homework", exit_code=Exit.BAD_INPUT)
     assert "idda isn't a valid email address" in parent.here("share", "idda", "homework", exit_code=Exit.BAD_INPUT)
     assert recipients() == []
@@ -230,7 +231,7 @@ def test_the_shell_takes_a_link_in_place_of_a_code(drive, email, tmp_path):
     assert screen.left() == Exit.OK
 
 
-# The reader zxing-cpp decoded the pictures with these digests, which are of the versions 4, 7 and 9.
+# Digests of QR codes (versions 4, 7 and 9) that the zxing-cpp reader decoded successfully.
 @pytest.mark.parametrize(
     ("length", "digest"), [(72, "3148fb2d1fbdf8e6"), (150, "494b7a2a34c7d12b"), (230, "0e5492862049f766")]
 )

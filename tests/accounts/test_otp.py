@@ -1,4 +1,4 @@
-"""Checking a one-time code that was typed, and validating e-mail addresses."""
+"""Test one-time code verification and email address validation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Without mail, a sign-in lasts a year, and a signed-in device admits another by a pairing code."""
+"""Test that, without email, a session lasts a year and a signed-in device can add another with a pairing code."""
 
 from __future__ import annotations
 

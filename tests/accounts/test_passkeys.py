@@ -1,4 +1,4 @@
-"""Signing in with a passkey, and every way in which a passkey ends."""
+"""Test signing in with a passkey, and every way a passkey can be revoked."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def session_id(user):
 
 
 def test_a_passkey_opens_its_account_and_is_listed_told_and_exported(drive, her, phone):
-    phone.add_to(her)  # as after a lost answer
+    phone.add_to(her)  # a retry, as if the first response had been lost
     assert call(phone.log_in(drive), "WhoAmI").email == her.email
     (passkey,) = listed(her).passkeys
     assert (passkey.host, bool(passkey.last_used_at)) == ("drive.example.org", True)
@@ -126,7 +126,7 @@ def test_a_passkey_and_its_challenge_serve_one_account(drive, her, phone):
 
 
 def test_only_a_passkey_that_no_account_has_is_called_unknown(drive, her, phone):
-    """The page has the browser delete an unknown passkey."""
+    """The web app tells the browser to delete any passkey that is reported as unknown."""
     signed = phone.signed(drive)
     log_in(drive, signed)
     with is_refused() as replayed:

@@ -1,4 +1,4 @@
-"""A person signs up and comes back later, under the production limits on codes and sessions."""
+"""A user signs up and returns later, with the production limits on sign-in codes and sessions."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Test how sign-ins are stored between runs: private, never half-written, and shared by concurrent shells."""
+"""Test the session store: its file is private, never partly written, and safe to share between concurrent shells."""
 
 from __future__ import annotations
 

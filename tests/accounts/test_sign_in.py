@@ -1,4 +1,4 @@
-"""Test sign-in by e-mail code, sessions, and which credentials each RPC needs."""
+"""Test signing in with an emailed code, sessions, and the credentials that each RPC requires."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
 
 NODE_CALLS = [name for name in METHODS if name.startswith("NodeService/")]
-# RenewCertificate is missing here, because it also needs a certificate. test_tls.py and test_joining.py test it.
+# RenewCertificate is left out because it also requires a certificate. It's covered by test_tls.py and test_joining.py.
 GATEWAYS_HALF = ["NodeService/RegisterNode", "NodeService/Heartbeat"]
 NODES_HALF = [name for name in names(Needs.SECRET_OF_NODE) if name in NODE_CALLS]
 BAD_EMAILS = ["", "a", "@", "a@", "@b.org", "a@b", "a b@c.org", "a@b@c.org", "a@-b.org", "a@b..org", "a@b.org\n@c.org"]
@@ -47,7 +47,7 @@ _numbers = itertools.count(1)
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a cluster whose capacity allows as many accounts as these tests create."""
+    """Start a cluster with enough capacity for all the accounts that these tests create."""
     return make_shared_cluster(nodes=1, capacity_gb=500, **CALM)
 
 
@@ -58,7 +58,7 @@ def email() -> str:
 
 @pytest.fixture
 def connect(cluster: Cluster) -> Iterator[Callable[..., AuthServiceStub]]:
-    """Open separate connections, which the gateway treats as different clients."""
+    """Yield a function that opens a new connection, which the gateway treats as a separate client."""
     channels: list[grpc.Channel] = []
 
     def connect(to: Cluster = cluster) -> AuthServiceStub:
@@ -90,19 +90,19 @@ def who_am_i(cluster: Cluster, session_token: str) -> pb.WhoAmIResponse:
 
 
 def another(code: str) -> str:
-    """Return a wrong code."""
+    """Return a six-digit code that differs from `code`."""
     return f"{(int(code) + 1) % 1_000_000:06}"
 
 
 def change(cluster: Cluster, statement: str) -> None:
-    """Change one row of the metadata directly, for example to make it older."""
+    """Update exactly one row directly in the metadata database, for example to backdate it."""
     path = cluster.data / "metadata.sqlite3"
     with closing(sqlite3.connect(path, timeout=10)) as connection, connection:
         assert connection.execute(statement).rowcount == 1, statement
 
 
 def call(cluster: Cluster, name: str, secret: str | None = None) -> None:
-    """Call an RPC by its name with an empty request. Raises: grpc.RpcError."""
+    """Call an RPC by name with an empty request. Raises: grpc.RpcError."""
     method = METHODS[name]
     shape = f"unary_{'stream' if method.server_streaming else 'unary'}"
     metadata = () if secret is None else ((rpc.SECRET_KEY, secret),)
@@ -112,7 +112,7 @@ def call(cluster: Cluster, name: str, secret: str | None = None) -> None:
 
 
 def outcomes(work: Callable[[int], object], times: int) -> Counter[str]:
-    """Run `work` this many times at once, and count the results: "ok" or an error code."""
+    """Make `times` concurrent calls to `work` and count the outcomes, each "ok" or an error code."""
 
     def one(number: int) -> str:
         try:
@@ -125,7 +125,7 @@ def outcomes(work: Callable[[int], object], times: int) -> Counter[str]:
         return Counter(pool.map(one, range(times)))
 
 
-# Codes
+# Sign-in codes
 
 
 def test_codes_and_tokens_are_told_once_and_written_down_nowhere(cluster: Cluster, email: str) -> None:
@@ -137,7 +137,7 @@ def test_codes_and_tokens_are_told_once_and_written_down_nowhere(cluster: Cluste
     who_am_i(cluster, session)
     cluster.auth.Logout(pb.LogoutRequest(session_token=session), timeout=CALL_S)
     assert cluster.gateway.out.read_text().count(code) == 1
-    alone = re.compile(rf"(?<![0-9a-f]){code}(?![0-9a-f])")  # the same six digits may occur in a digest by chance
+    alone = re.compile(rf"(?<![0-9a-f]){code}(?![0-9a-f])")  # a digest may contain the same six digits by chance
     for log in cluster.logs.glob("*.err"):
         assert not alone.search(log.read_text()), log
     tables = [name for (name,) in cluster.rows("SELECT name FROM sqlite_master WHERE type = 'table'")]
@@ -369,7 +369,7 @@ def test_without_a_node_there_is_nothing_to_promise_and_the_last_gigabyte_is_pro
         enroll(bare.auth, emails[0], proofs[emails[0]])
     assert "can't allocate another" in str(errors[0])
     assert "storage node" in errors[0].hint
-    # With two copies and an overcommit of four, this is enough for one account.
+    # With two replicas and an overcommit factor of four, this is enough for exactly one account.
     bare.start_node("node1", capacity_gb=0.5)
     ended = outcomes(lambda number: enroll(bare.auth, emails[number], proofs[emails[number]]), 4)
     assert ended == {"ok": 1, "pool_promised": 3}
@@ -400,7 +400,7 @@ def test_a_session_lasts_24_hours_and_is_kept_over_a_restart(cluster: Cluster, e
     assert row[1] - row[0] == day
 
 
-# Credentials of each RPC
+# Credentials required by each RPC
 
 
 @pytest.mark.parametrize("name", NODES_HALF)

@@ -1,4 +1,4 @@
-"""The link in the mail with a sign-in code."""
+"""Test the sign-in link that is emailed along with a sign-in code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One-time codes, proofs of an e-mail address, enrolment and sessions (spec §4), on both engines."""
+"""Test one-time codes, email verification, sign-up and sessions (spec §4) on both database engines."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_a_code_typed_many_times_at_once_is_good_once(database: Meta) -> None:
 
 
 def remember(database: Meta, code: str, grant: Grant = Grant.MAIL) -> str:
-    """Ask for a code whose seed and link have its name, and return the code that the mail would hold."""
+    """Request a code, using `code` as its seed and link digest too, and return the code to be emailed."""
     storing = functools.partial(accounts.remember_code, seed=code, link_digest=code)
     return database.run(storing, EMAIL, code, [], visitor(), lambda: grant).seed
 
@@ -235,7 +235,7 @@ def test_who_is_not_enrolled_cannot_sign_in_but_can_still_enroll_with_that_proof
 
 
 def test_what_is_promised_never_passes_the_limit_however_many_enroll_at_once(database: Meta) -> None:
-    promise = OvercommitPolicy(GB // 4, 2, 4.0)  # 1 GB in 2 copies, overcommitted 4 times, is 2 GB for eight people
+    promise = OvercommitPolicy(GB // 4, 2, 4.0)  # 1 GB / 2 replicas * 4 overcommit = 2 GB, enough for eight users
     proofs = {f"p{n}@example.org": database.prove(f"p{n}@example.org") for n in range(12)}
     answers = database.race(
         [functools.partial(accounts.enroll, email, "P", proof, session(), promise) for email, proof in proofs.items()]
@@ -245,7 +245,7 @@ def test_what_is_promised_never_passes_the_limit_however_many_enroll_at_once(dat
     refused = next(email for email, answer in zip(proofs, answers, strict=True) if isinstance(answer, PoolPromised))
     with pytest.raises(PoolPromised, match=r"another 256\.0 MB: 2\.0 GB of 2\.0 GB"):
         enroll(database, proofs[refused], email=refused, promise=promise)
-    database.add_node("node2", capacity=GB)  # the capacity of a new node counts at once
+    database.add_node("node2", capacity=GB)  # a new node's capacity counts immediately
     enroll(database, proofs[refused], email=refused, promise=promise)
 
 

@@ -1,4 +1,4 @@
-"""Operators choose who may join, how the drive presents itself, and what storage costs."""
+"""Test the admin's site settings: who can sign up, branding and storage prices."""
 
 from __future__ import annotations
 

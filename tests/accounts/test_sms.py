@@ -1,4 +1,4 @@
-"""SMS are sent through imitations of real services on this machine, and their refusals are noticed."""
+"""Test sending SMS, and detecting rejected messages, against local mocks of real providers."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def send(sender):
 
 
 def from_manual(host, httpserver):
-    """Return a sender with the manual's settings for a service, whose addresses lead to the imitation instead."""
+    """Return a sender that uses the manual's example settings for `host`, with URLs pointing at the mock."""
     (example,) = [block for block in re.findall(r"```toml\n(.*?)```", MANUAL.read_text(), re.DOTALL) if host in block]
     settings = Sms(**tomllib.loads(example.replace(f"https://{host}/", httpserver.url_for("/")))["sms"])
     assert {urlsplit(url).port for url in (settings.url, settings.token_url) if url} == {httpserver.port}
@@ -41,7 +41,7 @@ def from_manual(host, httpserver):
 
 
 class Carrier:
-    """A service that takes an SMS only with its newest token."""
+    """A mock SMS provider that only accepts the access token it issued last."""
 
     def __init__(self, httpserver, lifetime_s, answer="{}"):
         self.lifetime_s = lifetime_s

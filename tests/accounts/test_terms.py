@@ -1,4 +1,4 @@
-"""Customers accept the terms, and operators write to all of them."""
+"""Test how customers accept the terms of service, and how admins send announcements to all customers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Subcommands of `cloudgrpc admin`: their arguments, the confirmation they ask for, and the exit code of a check."""
+"""Test `cloudgrpc admin` subcommands: argument parsing, confirmation and the exit code of `check`."""
 
 from __future__ import annotations
 

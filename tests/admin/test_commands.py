@@ -1,4 +1,4 @@
-"""Test the subcommands of `cloudgrpc admin` that change something, with a real gateway and real nodes."""
+"""Test the `cloudgrpc admin` subcommands that make changes, against a real gateway and real nodes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ pytestmark = pytest.mark.slow
 
 MB = 1 << 20
 OWN_KEY = "the gateway's own key"
-REPAIR_S = 90.0  # tests/nodes/test_node_admin.py explains this value
+REPAIR_S = 90.0  # see tests/nodes/test_node_admin.py for why this is so long
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +65,7 @@ def go_on(cluster: Cluster, *nodes: str) -> None:
 
 
 def settled(cluster: Cluster) -> bool:
-    """Return whether each chunk has good copies on two nodes, and the nodes' disks agree with the metadata."""
+    """Return whether every chunk has good replicas on two nodes and the disks match the metadata."""
     held: dict[str, list[str]] = {}
     for chunk_id, node_id, state in cluster.rows("SELECT chunk_id, node_id, state FROM copy ORDER BY node_id"):
         held.setdefault(chunk_id, []).append(node_id if state == "good" else state)
@@ -73,7 +73,7 @@ def settled(cluster: Cluster) -> bool:
 
 
 def events(cluster: Cluster, kind: str) -> list[dict[str, object]]:
-    """Return the details of all events of this type, the newest first."""
+    """Return the details of all events of this type, newest first."""
     found = cluster.rows(f"SELECT details FROM event WHERE kind = '{kind}' ORDER BY event_id DESC")
     return [json.loads(details) for (details,) in found]
 
@@ -209,7 +209,7 @@ def test_a_drain_is_waited_for_taken_back_and_told_of(site: Cluster, alice: User
 
 
 def test_who_leaves_a_wait_leaves_the_drain_going_on(site: Cluster, alice: User, tmp_path: Path) -> None:
-    """The other nodes are paused, so no chunk can move and the command keeps waiting."""
+    """Pause the other nodes so that no chunk can move and the command keeps waiting."""
     (chunk,) = site.chunks_of(alice.upload("kept.bin", os.urandom(5000)).file_id)
     leaving = site.holders(chunk)[0]
     others = {"node1", "node2", "node3"} - {leaving}
@@ -255,7 +255,7 @@ def test_a_lost_node_is_removed_after_what_is_lost_was_shown_and_agreed_to_twice
 
 
 def test_repair_begins_at_once_when_an_operator_wants_it(site: Cluster, alice: User) -> None:
-    """Without `--now`, repair would wait ten minutes here."""
+    """Without `--now`, this cluster would wait ten minutes before repairing."""
     chunks = [site.chunks_of(alice.upload(f"{number}.bin", os.urandom(5000)).file_id)[0] for number in range(9)]
     away = site.holders(chunks[0])[0]
     held = [chunk for chunk in chunks if away in site.holders(chunk)]
@@ -391,7 +391,7 @@ def test_a_gateway_that_is_not_empty_is_not_restored_to(site: Cluster, alice: Us
 def test_a_restore_says_what_the_file_is_and_what_comes_next(
     make_cluster: Callable[..., Cluster], tmp_path: Path
 ) -> None:
-    site = make_cluster(nodes=3, **UNHURRIED)  # its own, because the restored gateway replaces it
+    site = make_cluster(nodes=3, **UNHURRIED)  # not shared: the restored gateway replaces it
     site.enroll("alice@example.org").upload("kept.txt", b"kept")
     path = tmp_path / "drive.backup"
     admin(site, "backup", path)

@@ -1,4 +1,4 @@
-"""Test the live dashboard with a real gateway: its keys, terminals of different sizes, and lost connections."""
+"""Test the live dashboard against a real gateway: keyboard shortcuts, terminal sizes and lost connections."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
 
 
 class Seen:
-    """A dashboard that runs without a terminal, with methods to press keys and read the screen."""
+    """A driver for a headless dashboard, with methods to press keys and read the screen."""
 
     def __init__(self, pilot: Pilot[CloudError | None]) -> None:
         self.pilot = pilot
@@ -73,12 +73,12 @@ class Seen:
         await self.pilot.press(*keys)
 
     async def type(self, words: str) -> None:
-        """Wait for an input field and set its text at once, because each single key would take 0.1 s."""
+        """Wait for an input field and set its value directly, because each key press would take 0.1 s."""
         await until(lambda: isinstance(self.app.focused, Input), "an input field", describe=lambda: self.text)
         self.app.focused.value = words
 
     async def wait(self, *words: str) -> str:
-        """Wait until the screen shows all these texts, and return the screen."""
+        """Wait until the screen shows all the given strings, then return the screen's text."""
         await until(lambda: all(word in self.text for word in words), str(words), describe=lambda: self.text)
         return self.text
 
@@ -100,7 +100,7 @@ class Seen:
 def watched(
     cluster: Cluster, script: Callable[[Seen], Awaitable[None]], size: tuple[int, int] = SMALL, key: str = ""
 ) -> CloudError | None:
-    """Run the dashboard while `script` uses it. Return the error with which it ended, or None."""
+    """Run the dashboard while `script` drives it. Return the error it exited with, or None."""
 
     async def run() -> CloudError | None:
         with Gateway(cluster.address) as gateway:
@@ -236,7 +236,7 @@ def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_fo
 
 
 def without_clock(text: str) -> tuple[str, str]:
-    """Return what must not change while paused: the time of the figures, and all lines but the first."""
+    """Return what must not change while paused: the "as of" time and every line except the first."""
     head, _, rest = text.partition("\n")
     return head.partition("PAUSED as of ")[2][: len("12:34:56")], rest
 
@@ -252,11 +252,11 @@ def test_nothing_moves_while_monitoring_is_stopped(drive: Cluster) -> None:
             await seen.press("m")
             before = without_clock(await seen.wait("PAUSED as of ", "m Resume"))
         finally:
-            drive.resume("gateway")  # the answers to earlier requests arrive only now
+            drive.resume("gateway")  # responses to earlier requests only arrive now
         await asyncio.to_thread(alice.upload, "paused.bin", b"meanwhile")
         await seen.pilot.pause(EVERY_S + 0.5)
         assert without_clock(seen.text) == before, "all but the clock"
-        while "2 files" not in seen.text:  # the first answer may still have the old number
+        while "2 files" not in seen.text:  # the first response may still have the old count
             await seen.press("r")
         await seen.wait("PAUSED", "2 files")
         assert "paused.bin" not in seen.text
@@ -286,7 +286,7 @@ def test_at_a_real_terminal_it_takes_the_whole_screen_and_gives_it_back(drive: C
         terminal.send("q")
         assert terminal.left() == Exit.OK
     finally:
-        terminal._process.kill()  # otherwise the process stays when the test fails
+        terminal._process.kill()  # don't leave the process running if the test fails
 
 
 def test_at_a_terminal_a_wrong_key_is_told_in_words(drive: Cluster, tmp_path: Path) -> None:
@@ -306,7 +306,7 @@ def test_it_ends_with_its_terminal_though_no_signal_tells_of_it(drive: Cluster, 
         stdin=its,
         stdout=its,
         stderr=its,
-        start_new_session=True,  # without a controlling terminal, closing the terminal sends no signal
+        start_new_session=True,  # with no controlling terminal, closing the pty sends no signal
     )
     try:
         os.close(its)

@@ -1,4 +1,4 @@
-"""Following events over lost connections neither loses nor repeats an event."""
+"""Test that the event feed neither loses nor repeats events when it reconnects."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ pytestmark = pytest.mark.quick
 
 
 class Wire(AdminClient):
-    """A gateway with ten events.
+    """A fake client for a gateway that has ten events.
 
-    Each entry of the script is one connection: the number of events before it breaks, or an error at once.
+    Each script entry describes one connection: either the number of events delivered before it drops, or an error to
+    raise immediately.
     """
 
     def __init__(self, *script: int | CloudError) -> None:

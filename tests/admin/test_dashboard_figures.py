@@ -1,4 +1,4 @@
-"""Figures for operators, shown as words, bars and graphs."""
+"""Test how the dashboard formats numbers as text, bars and graphs."""
 
 from __future__ import annotations
 

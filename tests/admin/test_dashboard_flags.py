@@ -1,4 +1,4 @@
-"""The dashboard view that each flag of `cloudgrpc admin` selects."""
+"""Test which dashboard view each `cloudgrpc admin` flag selects."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The dashboard's home page fits every terminal, and shows the important facts on the smallest."""
+"""Test that the dashboard's home page fits any terminal and shows the key information even on the smallest."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.quick
 
 GB = 1 << 30
 NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
-SMALLEST = TextSize(80, 20)  # what remains of 24 lines after the banner, the keys and two warnings
+SMALLEST = TextSize(80, 20)  # 24 lines minus the banner, the shortcut bar and two warnings
 
 
 def status(**other: object) -> pb.SystemStatusResponse:
@@ -139,7 +139,7 @@ def test_the_newest_events_are_shown() -> None:
 
 
 def test_a_repair_of_many_chunks_leaves_room_for_other_events() -> None:
-    """Thousands of copies are combined into one line for each node, even if they alternate between nodes."""
+    """Thousands of `copy.made` events collapse into one line per node, even if the nodes alternate."""
     told = runs([event(1, message="first")])
     for number in range(2, 5000, 2):
         pair = [

@@ -1,4 +1,4 @@
-"""An operator looks at a new drive and changes a quota, with the production defaults."""
+"""An admin inspects a new cluster and changes a quota, with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Test what operators see of the cluster, its nodes and users, and how they disable accounts, at a real gateway."""
+"""Test the admin RPCs that report on the cluster, nodes and users and that disable accounts, against a real gateway."""
 
 from __future__ import annotations
 
@@ -84,15 +84,15 @@ def test_the_status_reports_the_totals_of_the_cluster(cluster: Cluster, alice: U
     assert (told.global_used_bytes, told.total_files, told.uploads) == (1000, 1, 1)
     assert (told.chunks.copies_wanted, told.chunks.write_quorum, told.chunks.copies_missing) == (2, 2, 0)
     assert told.chunks.repair_seconds_left == 0
-    assert told.promisable_bytes == 200 * GB // 2 * 4  # two copies of each chunk, and an overcommit of four
+    assert told.promisable_bytes == 200 * GB // 2 * 4  # two replicas per chunk, overcommit factor of four
     assert told.started_at < told.asked_at
 
 
 def test_speeds_are_told_of_now_and_of_the_last_minutes(cluster: Cluster, alice: User) -> None:
     def is_told() -> bool:
-        """Transfer a file, and return whether both speeds are above 0.
+        """Transfer a file and return whether the upload and download speeds are both above 0.
 
-        It is repeated, in case the machine stops for a moment.
+        The test retries this in case the machine stalls for a moment.
         """
         alice.download(alice.upload("a", bytes(3 << 20)).file_id)
         told = status(cluster)
@@ -225,7 +225,7 @@ def test_a_disabled_person_is_out_until_let_in_again(cluster: Cluster, alice: Us
 
 
 def test_an_upload_that_is_on_its_way_is_not_kept(cluster: Cluster, alice: User) -> None:
-    """Disable the account during the upload. The gateway accepted the stream before that."""
+    """Disable the account mid-upload, after the gateway has already accepted the stream."""
     messages = list(upload_messages(alice.token, "late", bytes(3 << 20)))
 
     def sent() -> Iterator[pb.UploadFileRequest]:
@@ -258,7 +258,7 @@ def test_a_node_that_is_away_is_told_with_what_it_lacks(cluster: Cluster, alice:
     assert (told.online_nodes, told.system_health) == (1, 0)
     assert told.chunks.whole == told.chunks.lost == 0
     assert told.chunks.copies_missing == told.total_chunks
-    assert told.chunks.repair_seconds_left < 0  # negative, because no node can take the missing copies
+    assert told.chunks.repair_seconds_left < 0  # negative because no node can store the missing replicas
     assert [line.partition(":")[0] for line in told.warnings[:2]] == ["Nothing can be stored", "node2 is offline."]
     away = nodes(cluster)[1]
     assert (away.status, away.health_score) == ("offline", 0)

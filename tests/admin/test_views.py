@@ -1,4 +1,4 @@
-"""Test the views of `cloudgrpc admin`, as text and as JSON, with a real gateway."""
+"""Test the text and JSON views of `cloudgrpc admin` against a real gateway."""
 
 from __future__ import annotations
 
@@ -199,7 +199,7 @@ def test_a_monitor_loses_nothing_over_a_killed_gateway_and_ends_on_ctrl_c(
     try:
 
         def seen() -> list[dict[str, Any]]:
-            with suppress(json.JSONDecodeError):  # the last line may be incomplete while it is written
+            with suppress(json.JSONDecodeError):  # the last line may be only partly written
                 return [json.loads(line) for line in out.read_text().splitlines()]
             return []
 
@@ -229,7 +229,7 @@ def _make_folders(person: User, name: str) -> None:
         person.mkdir(f"{name}-{number}")
 
 
-# Refused views
+# Rejected commands
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The console's calls: its cookie, roles, streams, and the setting that turns it off."""
+"""Test the admin console's API: its cookie, roles, streams and the setting that disables it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The headers of uploaded content on every route, thumbnails, and the stamp by which a page notices changes."""
+"""Test the headers sent with uploaded content on every route, thumbnails, and the web app's change token."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support.clients.file_transfers import content, someone
 from support.program import ROOT
 
 JPEG = b"\xff\xd8\xff<script>alert(1)</script>"
-# By module of api/http. The others with routes send nothing that people uploaded.
+# The routes that serve uploaded content, by module in api/http. The modules in `OTHERS` serve no uploaded content.
 CONTENT = {
     "downloads": "/files/{}/a.html",
     "previews": "/thumbnails/{}",
@@ -31,7 +31,7 @@ OTHERS = {
     "unsubscribing",
     "uploads",
 }
-CONVERTING = {"conversions"}  # their headers are tested with real photos and videos, in test_video_copies.py
+CONVERTING = {"conversions"}  # test_video_copies.py tests these headers with real photos and videos
 
 
 def test_every_module_with_routes_is_known_here():

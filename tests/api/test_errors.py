@@ -1,4 +1,4 @@
-"""The catalogue of errors is complete and unambiguous, and errors reach the client unchanged."""
+"""Test that the error catalogue is complete and unambiguous, and that errors reach the client unchanged."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 EVERY_ERROR = pytest.mark.parametrize("error", CATALOGUE.values(), ids=CATALOGUE.keys())
-HEALTH = {Exit.MISSING, Exit.LOST}  # exit codes for what a check found, not for errors
+HEALTH = {Exit.MISSING, Exit.LOST}  # exit codes that report a check's findings rather than an error
 
 
 class Failure:
-    """A failed gRPC call, with only the methods that rpc.error_of reads."""
+    """A fake failed gRPC call with only the methods that `rpc.error_of` uses."""
 
     def __init__(self, status: grpc.StatusCode, details: str, trailers: tuple[tuple[str, str], ...] = ()) -> None:
         self.code = lambda: status
@@ -49,7 +49,7 @@ def fields(words: str) -> list[str]:
 
 
 def filled(error: type[CloudError]) -> CloudError:
-    """Create the error with a value for every fact. All are numbers, since some placeholders format numbers."""
+    """Create the error with a number for every fact, since some placeholders use number formats."""
     return error(**dict.fromkeys(error.fact_names, 7))
 
 
@@ -68,7 +68,7 @@ def test_no_error_is_left_out_of_the_catalogue() -> None:
 
 
 def test_no_two_errors_share_a_code() -> None:
-    """The source is read, so that this also finds a module of errors that the package does not import."""
+    """Scan the source so that error modules the package doesn't import are checked too."""
     source = "".join(path.read_text(encoding="utf-8") for path in Path(errors.__file__).parent.glob("*.py"))
     said = re.findall(r"^    code = \"(\w+)\"", source, flags=re.MULTILINE)
     assert sorted(said) == sorted(CATALOGUE)
@@ -126,7 +126,7 @@ def test_errors_of_a_gateway_that_sends_no_facts_get_the_same_advice() -> None:
     def without_facts(error: CloudError, message: str = "") -> CloudError:
         return arrived(Failure(rpc.status_of(error), message or str(error), ((rpc.ERROR_KEY, error.code),)))
 
-    # The wording of 0.3.0.
+    # The wording used in 0.3.0.
     shared_message = "What is shared with you uses the storage of its owner, a@example.org, not yours."
     disabled_message = "An operator disabled this account, so your session has ended."
 

@@ -1,4 +1,4 @@
-"""Test gRPC's standard health and reflection services, at a gateway and at a node."""
+"""Test the standard gRPC health and reflection services on a gateway and on a node."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def health(channel: grpc.Channel, service: str = "") -> str:
 
 
 def wait_for(status: str, channel: grpc.Channel, services: set[str], cluster: Cluster) -> None:
-    """Wait until all these services have this status. They change one after another."""
+    """Wait until all the given services report `status`, since they change one at a time."""
     cluster.wait(lambda: {health(channel, service) for service in services} == {status}, what=f"{services} {status}")
 
 
@@ -118,7 +118,7 @@ def test_writes_without_a_quorum_are_told_at_once_to_who_watches(cluster: Cluste
 
 
 def test_a_gateway_that_stops_says_so_first(cluster: Cluster) -> None:
-    """A client that watches the health service is informed before the gateway closes connections."""
+    """A client watching the health service is notified before the gateway closes its connections."""
     wait_for("SERVING", cluster.channel, {""}, cluster)
     stream = health_pb2_grpc.HealthStub(cluster.channel).Watch(health_pb2.HealthCheckRequest(service=""))
     assert next(stream).status == health_pb2.HealthCheckResponse.SERVING

@@ -1,4 +1,4 @@
-"""How the HTTP server tells requests and their bodies apart, however the bytes arrive."""
+"""Test how the HTTP server finds the boundaries of requests and bodies, however the bytes are split up."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def port():
 
 
 def exchange(port, sent, step=1 << 30):
-    """Send `step` bytes at a time, and return all that the server sends until it closes the connection."""
+    """Send `step` bytes at a time and return everything received until the server closes the connection."""
     with socket.create_connection((HOST, port), PATIENCE_S) as line, line.makefile("rb") as reader:
         line.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for start in range(0, len(sent), step):
@@ -93,7 +93,7 @@ def test_a_client_that_asks_first_is_invited_to_send_its_body(port):
 
 
 def test_a_client_that_asked_first_and_was_not_invited_is_told_that_the_connection_ends(port):
-    # Otherwise it must send the whole body, or its next request is taken for that body.
+    # Otherwise the client would have to send the whole body, or its next request would be mistaken for that body.
     with socket.create_connection((HOST, port), PATIENCE_S) as line:
         line.sendall(PUT + b"Unread: 1\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n")
         assert b"connection: close" in line.recv(1000).lower()

@@ -1,4 +1,4 @@
-"""Who keeps a connection when the web port is full."""
+"""Test which connections are kept when the web port reaches its connection limit."""
 
 from __future__ import annotations
 

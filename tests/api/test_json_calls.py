@@ -1,4 +1,4 @@
-"""Test that the page's JSON calls reach the same services under the same rules as gRPC."""
+"""Test that the web app's JSON API reaches the same services as gRPC and follows the same rules."""
 
 from __future__ import annotations
 
@@ -122,7 +122,7 @@ def test_a_body_that_is_too_long_is_refused_unread(cluster: Cluster) -> None:
     client = WebClient(cluster)
     status, error = client.error("AuthService/SendOTP", email="a" * (1 << 20))
     assert (status, error["error"]) == (413, "body_too_large")
-    pieces = (b" " * 65536 for _ in range(20))  # sent in chunks, so no header announces the length
+    pieces = (b" " * 65536 for _ in range(20))  # chunked encoding, so there's no Content-Length
     response = client.post("AuthService/SendOTP", data=pieces, headers={"Content-Type": "application/json"})
     assert response.status_code == 413
 
@@ -190,7 +190,7 @@ def test_an_address_that_calls_too_often_waits_whatever_it_speaks(tmp_path_facto
         assert refused.status_code == 429
         assert refused.json()["error"] == "too_many_calls"
         assert int(refused.headers["Retry-After"]) == refused.json()["facts"]["seconds"] > 0
-        # Each second allows one more call. A separate limit for gRPC would allow all of these.
+        # The limit allows one more request per second. If gRPC had a separate limit, all of these would succeed.
         with pytest.raises(Exception, match="Too many requests"):
             [cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest()) for _ in range(BURST_S)]
     finally:

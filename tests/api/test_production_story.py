@@ -1,4 +1,4 @@
-"""A program uses one drive through JSON and gRPC, with the production defaults."""
+"""A client uses the same drive over JSON and gRPC, with the production defaults."""
 
 import pytest
 

@@ -59,7 +59,7 @@ def test_a_reading_rpc_is_not_repeated_if_a_field_makes_it_act(acting: object) -
 
 @pytest.mark.parametrize("servicer", SERVICERS, ids=lambda servicer: servicer.__name__)
 def test_the_annotations_of_a_servicer_match_the_proto_and_the_rules(servicer: type) -> None:
-    """Servicers are bound by name, so mypy relies on these annotations without comparing them."""
+    """Servicers are bound by name, so mypy trusts these annotations without checking them against the proto."""
     given = {"ANYBODY": "None", "PROOF": "None", "ANYBODY_OR_SESSION": "Caller | None"}
     for method in pb.DESCRIPTOR.services_by_name[servicer.__name__].methods:
         signature = inspect.signature(getattr(servicer, method.name))

@@ -1,4 +1,4 @@
-"""Test the session of a browser: its cookie, how long it lasts, and that scripts never see its token."""
+"""Test browser sessions: the cookie, its lifetime, and that scripts never see the session token."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def browser(cluster: Cluster) -> WebClient:
 
 
 def is_signed_in(browser: WebClient) -> bool:
-    """Return what the page learns at once when it opens."""
+    """Return whether the web app's initial HTML says that the user is signed in."""
     return "&quot;isSignedIn&quot;: true" in browser.get("/").text
 
 
@@ -73,7 +73,7 @@ def test_a_session_ends_a_day_after_its_start_unless_it_stays(cluster: Cluster, 
 
 
 def lifetimes(cluster: Cluster) -> list[int]:
-    """Return how many days the sessions of this test will last, rounded."""
+    """Return the remaining lifetime of each session of days@example.org, rounded to days."""
     ends = cluster.rows(
         "SELECT expires_at - last_used_at FROM session JOIN account USING (account_id)"
         " WHERE email = 'days@example.org' ORDER BY renewal_us"
@@ -82,7 +82,7 @@ def lifetimes(cluster: Cluster) -> list[int]:
 
 
 def age_sessions(cluster: Cluster, days: float) -> None:
-    """Make all sessions older, as if this much time had passed."""
+    """Backdate all sessions as if `days` days had passed."""
     for (digest,) in cluster.rows("SELECT digest FROM session"):
         past = f"expires_at = expires_at - {int(days * DAY_US)}"
         cluster.change(f"UPDATE session SET {past} WHERE digest = '{digest}'")
@@ -96,7 +96,7 @@ def test_only_a_cookie_that_stays_outlives_the_browser_and_each_visit_renews_it(
     (cookie,) = staying.session.cookies
     assert cookie.expires
     assert "Max-Age" in staying.get("/").headers["Set-Cookie"]
-    usual.get("/")  # gets the device cookie
+    usual.get("/")  # receives the device cookie
     assert "Set-Cookie" not in usual.get("/").headers
 
 
@@ -107,7 +107,7 @@ def test_signing_out_ends_the_session_and_removes_the_cookie(browser: WebClient)
     assert not list(browser.session.cookies)
     browser.session.cookies.set_cookie(cookie)
     assert browser.error("AuthService/WhoAmI")[0] == 401
-    browser.call("AuthService/Logout")  # also removes the cookie of a session that has ended
+    browser.call("AuthService/Logout")  # removes the cookie even if the session has ended
     assert not is_signed_in(browser)
 
 
@@ -126,5 +126,6 @@ def test_the_list_of_sessions_names_browsers_and_the_shell_alike(cluster: Cluste
 def test_a_connection_proves_no_address(cluster: Cluster, browser: WebClient) -> None:
     cluster.enroll("proxied@example.org")
     browser.call("AuthService/VerifyOTP", email="proxied@example.org", otp=cluster.send_code("proxied@example.org"))
-    # By gRPC this would do. A proxy sends the requests of many people over one connection.
+    # Over gRPC this would succeed. Over HTTP it mustn't, because a proxy sends many users' requests over one
+    # connection.
     assert browser.error("AuthService/Login", email="proxied@example.org")[1]["error"] == "proof_missing"

@@ -1,4 +1,7 @@
-"""One failed transaction raises the same exception in every task of its batch, and an RPC is only one of them."""
+"""Test releasing a shared exception.
+
+A failed transaction raises the same exception in every task of its batch, and an RPC is only one of those tasks.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A body that arrives slowly wakes the gateway seldom, and nothing of it is held back."""
+"""Test that a slow request body rarely wakes the gateway, and that none of its bytes are held back."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PACKET = bytes(4096)
 
 
 async def pieces_of(announced: int, packets: int) -> list[int]:
-    """Send packets one by one, and return the lengths in which the app got them."""
+    """Send packets one at a time and return the sizes of the pieces that the app received."""
     pieces: list[int] = []
 
     async def app(_scope: Scope, receive: Receive, _send: Send) -> None:
@@ -34,7 +34,7 @@ async def pieces_of(announced: int, packets: int) -> list[int]:
     await until(lambda: pieces)
     for _ in range(packets):
         writer.write(PACKET)
-        for _ in range(5):  # enough rounds for the server to read it
+        for _ in range(5):  # enough event loop iterations for the server to read the packet
             await asyncio.sleep(0)
     await until(lambda: sum(pieces) == 1 + packets * len(PACKET))
     writer.close()

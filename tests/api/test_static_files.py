@@ -1,4 +1,4 @@
-"""Test how the gateway serves the page: where, with which headers, and to whom."""
+"""Test how the gateway serves the web app: at which URLs, with which headers, and to whom."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def is_closed(line: socket.socket) -> bool:
 
 @pytest.mark.parametrize("start", [b"", b"GET / HTTP/1.1\r\nHost: x\r\nX: "])
 def test_a_client_whose_headers_never_end_is_cut_off(monkeypatch: pytest.MonkeyPatch, start: bytes) -> None:
-    """A client may be silent, or send a byte now and then."""
+    """The client either sends nothing or trickles in one byte at a time."""
     monkeypatch.setattr(http_connection, "HEADERS_S", 0.5)
     app = PlainTextResponse("a response")
     with serving(app) as port, socket.create_connection((HOST, port)) as line:
@@ -118,7 +118,7 @@ def test_the_default_port_may_be_taken_and_any_other_may_not(tmp_path: Path) -> 
     cluster = Cluster(tmp_path, nodes=0, **CALM)
     try:
         with ExitStack() as taken:
-            with suppress(OSError):  # another program may have the port already
+            with suppress(OSError):  # another program may already be using the port
                 taken.enter_context(closing(socket.create_server((HOST, Web().port))))
             gateway = cluster.start_gateway(web_port=Web().port)
             assert f"  web         unavailable because port {Web().port} is in use" in gateway.out.read_text()
@@ -179,7 +179,7 @@ def test_bodies_of_every_length_follow_each_other_on_one_tls_connection(tmp_path
 
 
 def serial_at(port: int) -> int:
-    """Return the serial number of the certificate that a new connection gets."""
+    """Return the serial number of the certificate presented to a new connection."""
     return x509.load_pem_x509_certificate(ssl.get_server_certificate((HOST, port)).encode()).serial_number
 
 

@@ -1,4 +1,6 @@
-"""Compare our proto with the original contract and with each release: what existing clients rely on is unchanged."""
+"""Test that our proto stays compatible with the original contract and every release, so existing clients keep
+working.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +33,7 @@ def module(text: str, folder: Path) -> str:
 
 
 def breaks(ours: str, earlier: Path, folder: Path) -> set[str]:
-    """Return the names of buf's rules that our proto breaks against an earlier one."""
+    """Return the names of the buf rules that our proto violates when compared with an earlier proto."""
     against = module(earlier.read_text(encoding="utf-8"), folder / "earlier")
     command = [BUF, "breaking", module(ours, folder / "ours"), "--against", against, "--config", BREAKING]
     ran = subprocess.run([*command, "--error-format", "json"], capture_output=True, text=True, check=False)
@@ -52,7 +54,7 @@ def parse(text: str, folder: Path) -> descriptors.FileDescriptorProto:
 
 
 def squatters(ours: str, folder: Path) -> list[str]:
-    """List our own fields whose numbers are reserved for later versions of the contract."""
+    """List the fields we added whose numbers are reserved for later versions of the contract."""
     contract = parse(CONTRACT.read_text(encoding="utf-8"), folder / "contract")
     theirs = {message.name: {field.name for field in message.field} for message in contract.message_type}
     return [

@@ -1,4 +1,7 @@
-"""The tab "Albums" of Android's app 35, with the requests in the source of its library. No phone takes part."""
+"""Test the "Albums" tab of version 35 of the Android app.
+
+The requests are taken from the source code of the app's library. No real phone is involved.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,7 @@ def address(app, *names):
 
 
 def read(app, wanted, *names):
-    """Return the properties by name. As in the app, a response counts if its first status is 200."""
+    """Return each item's properties by name. Like the app, skip responses whose first status isn't 200."""
     answer = app.send("PROPFIND", address(app, *names), 207, f"<d:propfind {SPACES}>{wanted}</d:propfind>", Depth="1")
     return {
         unquote_plus(response.findtext("{DAV:}href").rstrip("/").rpartition("/")[2]): {

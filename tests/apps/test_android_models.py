@@ -1,7 +1,7 @@
-"""Our answers have the fields that Nextcloud's Android app reads, with the types of its models.
+"""Test that our responses have the fields that Nextcloud's Android app reads, with the types its models expect.
 
-The app fills its models without checking them, so a missing field becomes a null that can crash a screen much later.
-The names and types were read from nextcloud/android-library and from Nextcloud's server. No phone takes part.
+The app populates its models without validating them, so a missing field becomes a null that can crash a screen much
+later. The names and types come from nextcloud/android-library and from Nextcloud's server. No real phone is involved.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 SHARES = "/apps/files_sharing/api/v1/shares"
 
-# For each type, these are the fields that must have it.
+# Each model maps a type to the fields that must have that type.
 NOTIFICATION = {
     int: "notification_id",
     str: "app user datetime object_type object_id subject subjectRich message messageRich link icon",
@@ -46,7 +46,7 @@ def app(calm: Cluster) -> App:
 
 
 def wrong_fields(answer: dict[str, Any], model: dict[type, str]) -> list[str]:
-    """Return the fields of a model that the answer lacks, or has with another type."""
+    """Return the model's fields that are missing from the response or have the wrong type."""
     return [name for kind, names in model.items() for name in names.split() if type(answer.get(name)) is not kind]
 
 

@@ -1,4 +1,4 @@
-"""A model of Android's automatic upload meets bad days, and must lose no photo."""
+"""Test that a simulation of Android's automatic upload loses no photos under various failures."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ CALLS_PER_SECOND = 20
 
 
 def photo(number: int, size_bytes: int) -> Shot:
-    """Return a small picture that random bytes after its end make as long as a camera's."""
+    """Return a small JPEG, padded with random bytes to the file size of a real photo."""
     content = jpeg(size=(64, 48), seed=number) + random.Random(number).randbytes(size_bytes)
     return Shot(f"IMG_{number:03}.jpg", content, (64, 48))
 
@@ -50,7 +50,7 @@ def set_quota(app: App, size_bytes: int) -> None:
 
 
 class BadDays:
-    """She takes photos, and each of `DAYS` spoils one run of the app."""
+    """A user who takes photos while things go wrong. Each method named in `DAYS` disrupts one run of the app."""
 
     DAYS = ("pause", "long_pause", "lost_answer", "restart", "crash", "rate_limit", "nodes_offline", "disabled")
 
@@ -60,7 +60,7 @@ class BadDays:
         self.photos = 0
 
     def shoot(self, count: int) -> None:
-        """Take photos and at times a video, and let the app run."""
+        """Take photos and the occasional video, then run the app."""
         new = []
         for _ in range(min(count, PHOTOS - self.photos)):
             self.photos += 1
@@ -76,7 +76,7 @@ class BadDays:
         assert self.phone.waiting
 
     def catch_up(self) -> None:
-        """Let the app run until nothing waits. Time passes, for the rate limit and for nodes that have come back."""
+        """Run the app until its queue is empty, advancing the clock for the rate limit and restarted nodes."""
         self.cluster.wait(lambda: self.cluster.advance(15) or self.shoot(0) or not self.phone.waiting, what="backup")
 
     def pay(self) -> None:
@@ -114,7 +114,7 @@ class BadDays:
         self.shoot(2)
 
     def crash(self) -> None:
-        """The gateway stays away for longer than Caddy holds a request."""
+        """Keep the gateway down for longer than Caddy will hold a request."""
         self.cluster.kill_gateway()
         self.refused(1)
         self.cluster.start_gateway()
@@ -158,7 +158,7 @@ def test_every_photo_arrives_once_and_cheaply_after_bad_days_behind_caddy(
     with caddy.in_front_of(cluster) as proxy, closing(Android(proxy.url, EMAIL, key, proxy.ca)) as phone:
         days = BadDays(cluster, phone, dice)
         days.shoot(20)
-        for _ in range(4):  # the video does not fit, and then no photo does
+        for _ in range(4):  # first the video exceeds the quota, then the photos do too
             days.refused(5)
         days.pay()
         for day in dice.sample([*days.DAYS, "lapse"], len(days.DAYS) + 1):
@@ -248,7 +248,7 @@ def test_only_android_hears_503_for_a_full_drive_and_for_a_broken_request(calm: 
     set_quota(app, 1)
     assert "quota_exceeded" in app("PUT", "/a", 503, b"ab", User_Agent=AGENT).text
     app("PUT", "/a", 507, b"ab", User_Agent="Mozilla/5.0 (iOS) Nextcloud-iOS/7.0")
-    with phone_of(app) as phone:  # the listener itself refuses these headers
+    with phone_of(app) as phone:  # the HTTP listener itself rejects these headers
         assert phone.ask("PUT", f"{phone.files}/a", headers={"Transfer-Encoding": "chunked"})[0] == 503
 
 

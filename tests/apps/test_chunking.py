@@ -1,4 +1,4 @@
-"""Replay how the sync apps upload large files in parts."""
+"""Replay the requests that the sync apps send to upload large files in parts."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ANDROID_BYTES = 10_240_000
 
 
 class Parts:
-    """The folder of one upload."""
+    """The WebDAV folder that collects the parts of one upload."""
 
     def __init__(self, app: App, name: str = "d41d8cd98f00b204e9800998ecf8427e") -> None:
         self.app = app
@@ -128,7 +128,7 @@ def test_a_part_sent_many_times_at_once_is_stored_once(app: App) -> None:
     parts, cluster = Parts(app).begin("/a"), app.user.cluster
     head = f"PUT {parts.path}/000001 HTTP/1.1\r\nContent-Length: 5"
     with ExitStack() as stack:
-        cluster.pause("gateway")  # so that all tries begin before one of them stores anything
+        cluster.pause("gateway")  # so that all attempts start before any of them stores data
         try:
             lines = [stack.enter_context(app.connect(head)) for _ in range(12)]
             for line in lines:

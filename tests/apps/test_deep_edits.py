@@ -1,4 +1,4 @@
-"""An edit deep in a tree reaches a computer with requests only along its path."""
+"""Test that syncing an edit deep in a folder tree only sends requests for the folders on its path."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The desktop app's own engine keeps folders in sync with a drive."""
+"""Test syncing folders with a drive, using the desktop app's real sync engine."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def there(user: User, tmp_path: Path) -> SyncFolder:
 
 
 def requests_of(folder: SyncFolder, verb: str) -> list[str]:
-    """Return the paths below /remote.php/dav that the last sync sent this verb to, without the account."""
+    """Return the paths that the last sync requested with `verb`, without /remote.php/dav and the account."""
     sent = re.findall(r'accessmanager \]:\s+(\d) "(\w*)" "[^"]*/remote\.php/dav/\w+/\w+/?([^"]*)"', folder.log)
     return [path for number, name, path in sent if (name or {"2": "GET", "3": "PUT", "5": "DELETE"}[number]) == verb]
 
@@ -49,7 +49,7 @@ def test_edits_renames_and_deletions_travel_both_ways(calm_on_either: Cluster, t
     assert there.files() == files
     assert (there.path / "other/x").stat().st_mtime == (here.path / "other/x").stat().st_mtime
 
-    here.sync()  # it learns the entity tags of the folders that it has filled
+    here.sync()  # fetches the ETags of the folders it has just uploaded
     user.upload("deep.txt", b"by the library", folder=user.resolve("/a/b/c").folder.folder_id)
     here.sync()
     assert here.files()["a/b/c/deep.txt"] == b"by the library"
@@ -120,7 +120,7 @@ def test_shares_arrive_keep_their_permissions_and_leave(here: SyncFolder) -> Non
     (here.path / "own").rename(here.path / top / "write/given")
     (here.path / top / "read/inner/a").unlink()
     owner.upload("c", b"c", folder=inner)
-    here.try_sync()  # it reports that it has brought the file back
+    here.try_sync()  # the app reports that it restored the deleted file
     here.sync()
     assert (sorted(owner.names(writable)), sorted(owner.names(inner))) == (["b", "given"], ["a", "c"])
     assert owner.download(owner.resolve("/alone").file.file_id) == b"2"

@@ -1,4 +1,4 @@
-"""An app gets a key by Login Flow v2 or by a QR code, and loses it again."""
+"""Test how an app gets an access key through Login Flow v2 or a QR code, and how the key is revoked or expires."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Flow:
-    """A sign-in that an app has begun."""
+    """A sign-in flow started by an app."""
 
     def __init__(self, user: User, name: str = "Büro (Desktop Client - Linux)") -> None:
         self.app = App(user)
@@ -64,7 +64,8 @@ def test_an_app_gets_its_key_once_it_is_allowed_and_until_it_has_used_it(calm_on
     flow.allow()
     granted = flow.poll(200)
     assert (granted["server"], granted["loginName"]) == (flow.app.origin, user.email)
-    assert flow.app.send("POST", f"{flow.endpoint}?token={flow.secret}", 200).json() == granted  # after a lost reply
+    # retry after lost response
+    assert flow.app.send("POST", f"{flow.endpoint}?token={flow.secret}", 200).json() == granted
 
     flow.app.key = granted["appPassword"]
     flow.app("PUT", "/a", 201, b"a")

@@ -1,4 +1,4 @@
-"""The requests of the apps for Android and iOS, repeated from descriptions. No phone takes part."""
+"""Test the requests that the Android and iOS apps send, reproduced from descriptions. No real phone is used."""
 
 from __future__ import annotations
 
@@ -194,7 +194,7 @@ def test_a_player_reads_one_file_without_a_password_for_hours_and_while_the_key_
 
 def test_the_media_tab_pages_by_the_times_that_it_is_told(either: App) -> None:
     either("MKCOL", "/é f", 201)
-    # The dates in the names run the other way.
+    # The dates in the file names are in the opposite order to the modification times.
     for path, time_s in {
         "/IMG_20240101_120000.jpg": 1000,
         "/é f/VID_20230101_120000.mp4": 2000,
@@ -202,7 +202,8 @@ def test_the_media_tab_pages_by_the_times_that_it_is_told(either: App) -> None:
         "/a.txt": 2500,
     }.items():
         either("PUT", path, 201, path.encode(), X_OC_Mtime=str(1700000000 + time_s))
-    # None is a real picture, and the background would find that out between two lists that must agree.
+    # None of these is a real image. Wait for the background job to notice, or it could change the metadata between two
+    # listings that must match.
     either.user.cluster.wait(lambda: either.details("/IMG_20240101_120000.jpg")["nc:has-preview"] == "false")
     newest, middle, oldest = list(found := search(either, MEDIA))
     assert [one[-3:] for one in found] == ["png", "mp4", "jpg"]
@@ -230,9 +231,9 @@ def test_the_media_tab_has_all_that_lists_call_a_picture_or_video_also_in_shares
         found = theirs.user.resolve(name)
         theirs.user.share(found.file.file_id or found.folder.folder_id, either.user.email)
     either.user.answer(theirs.user.email)
-    # Android would delete its copy of a hidden photo that the answer left out.
+    # If the response omitted a hidden photo, the Android app would delete its local copy.
     hidden_ids = [either.user.resolve("/c.jpg").file.file_id]
-    # Only locked photos are worth that.
+    # Only locked photos are sensitive enough to omit anyway.
     hidden_ids.append(either.user.mkdir("Locked Folder"))
     either.user.upload("locked.jpg", b"locked", folder=either.user.mkdir("Takeout", hidden_ids[-1]))
     request = pb.SetHiddenRequest(session_token=either.user.token, file_ids=hidden_ids, is_hidden=True)
@@ -253,7 +254,7 @@ def test_android_gets_the_size_that_it_reads_from_a_mirrored_or_raw_photo(either
     sizes = [size(f"/{one}.jpg", jpeg(size=(48, 64), orientation=one)) for one in (5, 6, 7)]
     assert (sizes, either.details("/5.jpg")["nc:metadata-photos-size"]) == (["64 48", "48 64", "64 48"], "48 64")
     for order, mark in {"<": b"II*\0", ">": b"MM\0*"}.items():
-        # A small picture that is turned, and the raw data in a directory at offset 62.
+        # A small rotated image, followed by a directory for the raw data at offset 62.
         first = struct.pack(
             f"{order}IH{'HHIH2x' * 3}HHII4x", 8, 4, 256, 3, 1, 32, 257, 3, 1, 24, 274, 3, 1, 6, 330, 4, 1, 62
         )
@@ -346,7 +347,7 @@ def test_the_trash_lists_restores_and_deletes_only_what_is_in_it(either: App) ->
     assert inside.keys() == {None, "f/a & b", "f/c"}
     restore = {"Destination": f"{app.origin}/remote.php/dav/trashbin/{app.user_id}/restore/x"}
     app.send("MOVE", file, 201, **restore)
-    app.send("DELETE", file, 404)  # from a list that is out of date
+    app.send("DELETE", file, 404)  # as if from an outdated listing
     app.send("MOVE", inside["f/a & b"], 201, **restore)
     assert sorted(app.user.names()) == ["a & b", "d"]
     app.send("DELETE", inside["f/c"], 204)
@@ -417,7 +418,7 @@ def test_only_an_app_with_the_key_of_a_device_makes_or_sees_links(app: App) -> N
     one = f"{SHARES}/{app.ocs('POST', SHARES, path='/f', shareType=3, permissions=4)['id']}"
     assert app.ocs("PUT", one, permissions=15)["permissions"] == 5
     app.ocs("POST", SHARES, 400, path="/f", shareType=0, shareWith="bob")
-    app.send("POST", f"/ocs/v2.php{SHARES}", 403, {"path": "/f", "shareType": "3"})  # as a form of another site would
+    app.send("POST", f"/ocs/v2.php{SHARES}", 403, {"path": "/f", "shareType": "3"})  # like a cross-site form submission
     program = App(app.user)
     assert program.ocs("GET", SHARES) == []
     program.ocs("POST", SHARES, 403, path="/f", shareType=3)

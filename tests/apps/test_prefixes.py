@@ -1,4 +1,4 @@
-"""The apps find the server, and the same files under their own prefixes."""
+"""Test that apps can discover the server, and see the same files under their own URL prefixes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Nextcloud's app syncs a file, with the production defaults."""
+"""Scenario: the Nextcloud app syncs a file, with the production defaults."""
 
 import pytest
 

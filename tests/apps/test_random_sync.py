@@ -1,7 +1,8 @@
-"""Two computers and the library change a drive at random, while gateways die and a backup is restored.
+"""Make random changes to a drive from two computers and the library, while killing gateways and restoring a backup.
 
-In the end all sides are equal, and each content that nobody knowingly replaced is in a file, a version or the trash.
-That also holds while a share ends, moves and turns read-only. No link or share gives the content of another file.
+At the end, all clients must have the same files, and any content that no one knowingly replaced must still be in a
+file, a previous version or the trash. This must hold even if a share is stopped, moved or made read-only. A link or
+share must never serve another file's content.
 """
 
 from __future__ import annotations
@@ -39,16 +40,16 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 ANN, BOB, CARL = "ann@example.org", "bob@example.org", "carl@example.org"
-SCAN = "scan "  # begins the names of the files that have a link, and a share with Carl
-TEAM = f"shared/{BOB}/team"  # where Ann's computers have Bob's folder
-ANCHORS = ("anchor", f"{TEAM}/anchor")  # never changed: the app stops to ask if all its files are gone
+SCAN = "scan "  # name prefix of the files that have a link and are shared with Carl
+TEAM = f"shared/{BOB}/team"  # path of Bob's folder on Ann's computers
+ANCHORS = ("anchor", f"{TEAM}/anchor")  # never changed, because the app stops to prompt if all its files are gone
 FILES, FOLDERS = ("a.txt", "b.txt", "é c.bin"), ("one", "two", "three")
 HANGS_S = 20
 SETTINGS = {**UNHURRIED, "upkeep_inventory_s": 1, "drive_keep_versions": 1000, "cluster_secret": "of this cluster" * 2}
 
 
 class Computer:
-    """Changes a synced folder, as a person does."""
+    """Edits a synced folder the way a user would."""
 
     def __init__(self, folder: SyncFolder) -> None:
         self.folder = folder
@@ -67,13 +68,13 @@ class Computer:
 
 
 class Program:
-    """Changes a folder of a drive by the library. `prefix`: what Ann's computers call that folder."""
+    """Edits a drive folder through the library. `prefix` is that folder's path on Ann's computers."""
 
     def __init__(self, drive: Drive, top: str, prefix: str, mirror: Path) -> None:
         self.drive, self.top, self._prefix, self._mirror = drive, top, prefix, mirror
 
     def files(self) -> dict[str, bytes]:
-        """Sync into a local mirror, and read that. A wrong stamp would leave it outdated."""
+        """Sync to a local mirror and return its files. A wrong change token would leave the mirror stale."""
         self.drive.download_folder(self.top, self._mirror, delete=True)
         found = (one for one in self._mirror.rglob("*") if one.is_file())
         return {self._prefix + one.relative_to(self._mirror).as_posix(): one.read_bytes() for one in found}
@@ -92,7 +93,7 @@ class Program:
         return self.drive.exists(self._path(path))
 
     def everything(self) -> set[bytes]:
-        """Restore the trash, and return the contents of all versions."""
+        """Restore everything in the trash, and return the contents of every version of every file."""
         self.drive.restore_since(datetime.fromtimestamp(1, UTC))
         paths = [one.path for one in self.drive.find("/") if not one.is_folder]
         return {self.drive.read_bytes(path, version=one.number) for path in paths for one in self.drive.versions(path)}
@@ -102,14 +103,17 @@ class Program:
 
 
 class World:
-    """`needed`: the contents that must not be lost. Each step prints itself, for the report of a failure."""
+    """The state of a random test run. `needed` is the set of file contents that must not be lost.
+
+    Each step prints what it does, so that it appears in the failure report.
+    """
 
     def __init__(self, cluster: Cluster, chance: random.Random, folder: Path, stack: ExitStack, app: str) -> None:
         self.cluster, self.chance, self._folder, self._stack = cluster, chance, folder, stack
         self.needed, self._backed_up, self._numbers = set[bytes](), set[bytes](), count()
-        self.permission, self._team = "", "/team"  # Ann's, and where Bob has the folder
+        self.permission, self._team = "", "/team"  # Ann's permission, and the folder's path in Bob's drive
         self._backed_up_share = self.permission, self._team
-        self._saved: dict[str, tuple[str, set[bytes]]] = {}  # by a file's first name: its link and its contents
+        self._saved: dict[str, tuple[str, set[bytes]]] = {}  # original file name -> (link, contents)
         self._users = {email: cluster.enroll(email) for email in (ANN, BOB, CARL)}
         self.computers = [Computer(SyncFolder(self._users[ANN], folder / name, app)) for name in ("left", "right")]
         self._sign_in()
@@ -121,7 +125,7 @@ class World:
         self._users[ANN].answer(BOB)
 
     def change(self) -> None:
-        """Let one side create, edit, move or delete something."""
+        """Create, edit, move or delete something on a random client."""
         number = self.chance.choice([0, 0, 1, 1, 2, 3])
         side = [*self.computers, *self.programs][number]
         seen = side.files()
@@ -142,14 +146,14 @@ class World:
             side.move(path, target)
 
     def sync(self) -> None:
-        """Sync one computer, or both at the same time. The app may report errors, such as a lost race."""
+        """Sync one computer, or both concurrently. The app may report errors, for example if it loses a race."""
         numbers = self.chance.choice([[0], [1], [0], [1], [0, 1]])
         self._excuse_read_only()
         with ThreadPoolExecutor() as threads:
             print("sync", numbers, list(threads.map(lambda number: self.computers[number].folder.try_sync(), numbers)))
 
     def share(self, permission: str) -> None:
-        """Give Ann this permission for Bob's folder, or end her share for an empty one."""
+        """Share Bob's folder with Ann, or stop sharing it if `permission` is empty."""
         print("share:", permission or "ended")
         bob = self._users[BOB]
         team_id = bob.resolve(self._team).folder.folder_id
@@ -163,7 +167,7 @@ class World:
         self._users[ANN].remove_ended(BOB, "team")
 
     def move_share(self) -> None:
-        """Let Bob move and rename the shared folder."""
+        """Move and rename the shared folder as Bob."""
         target, bob = f"/archive {next(self._numbers)}/renamed", self.programs[1]
         print("share moves to", target)
         bob.drive.mkdir(PurePosixPath(target).parent)
@@ -171,7 +175,7 @@ class World:
         bob.top = self._team = target
 
     def reuse_name(self) -> None:
-        """Link, share and edit a file on a computer. Then delete or rename it, and give its name to a new one."""
+        """Link, share and edit a file on a computer, then delete or rename it and reuse its name."""
         computer, ann, name = self.chance.choice(self.computers), self._users[ANN], f"{SCAN}{next(self._numbers)}.pdf"
         print("reuse", name)
         self._excuse_read_only()
@@ -199,14 +203,14 @@ class World:
             assert set(self._given(name)) <= contents, f"the link or share of {name} gives another file"
 
     def _given(self, name: str) -> list[bytes]:
-        """Return what the link and the share of a file give, as far as they work."""
+        """Return the contents served by a file's link and share, skipping either if it no longer works."""
         url = f"http://{HOST}:{self.computers[0].folder.port}{urlsplit(self._saved[name][0]).path}"
         answer, carl = requests.get(url, params={"download": 1}, timeout=60), self._users[CARL]
         shared = [carl.download(one.file_id) for one in carl.shared_with_me() if one.share_name == name]
         return [answer.content] * answer.ok + shared
 
     def kill_gateway(self) -> None:
-        """Kill it once a computer has begun to send changes, of which one is large enough for parts."""
+        """Kill the gateway once a computer starts uploading changes, one of them large enough to be multipart."""
         computer, events = self.chance.choice(self.computers), "SELECT COUNT(*) FROM event"
         print("kill during the sync of", self.computers.index(computer))
         for padding in (0, 0, 11 * MIB):
@@ -218,7 +222,7 @@ class World:
             self.cluster.wait(lambda: syncing.done() or self.cluster.rows(events) != before)
             self.cluster.kill_gateway()
             self.cluster.start_gateway()
-            if not wait([syncing], HANGS_S).done:  # 3.16 sometimes never ends after it has lost its connections
+            if not wait([syncing], HANGS_S).done:  # app 3.16 sometimes hangs after losing its connections
                 print("the app hangs")
                 computer.folder.kill()
             syncing.result()
@@ -231,7 +235,7 @@ class World:
         self._backed_up_share = self.permission, self._team
 
     def restore(self, database: Database | None) -> None:
-        """Lose the database. What is neither in the backup nor on a computer is gone with it."""
+        """Destroy and restore the database. Content that isn't in the backup or on a computer is lost."""
         print("restore")
         self.needed &= self._backed_up.union(*(computer.files().values() for computer in self.computers))
         lose_the_gateway(self.cluster, database)
@@ -247,7 +251,7 @@ class World:
             computer.folder.sign_in()
 
     def settle(self) -> None:
-        """Sync until all sides are equal."""
+        """Sync until all clients have the same files."""
         for _ in range(6):
             results = [computer.folder.try_sync() for computer in self.computers]
             in_drives = self.programs[0].files() | (self.programs[1].files() if self.permission else {})
@@ -265,7 +269,7 @@ class World:
             self.programs.append(Program(drive, top, prefix, self._folder / email))
 
     def _excuse_read_only(self) -> None:
-        """The app may delete unsent work in a share for reading, as the manual says."""
+        """Stop requiring unsynced work in a read-only share. The manual says that the app may delete it."""
         if self.permission == "read":
             inside = (one for side in self.computers for path, one in side.files().items() if path.startswith(TEAM))
             self.needed -= set(inside) - set(self.programs[1].files().values())
@@ -324,7 +328,7 @@ def test_all_sides_end_equal_and_nothing_is_lost(
                 world.sync()
                 trouble()
                 world.check_links()
-            world.share("write")  # what was written into the share meanwhile waits on the computers
+            world.share("write")  # changes made in the share meanwhile are still waiting on the computers
             world.settle()
         world.share("")
         world.remove_share()

@@ -1,4 +1,4 @@
-"""A computer overwrites a drive that is nearly full. The owner is told, and a rewind reaches the computers."""
+"""Test that if a computer overwrites a nearly full drive, the owner is notified and a rewind syncs back to it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-# The sizes fall, because after a refusal the app tries only smaller files.
+# The sizes decrease because, once an upload is rejected, the app only tries smaller files.
 GOOD = {f"{number:02}.txt": b"g" * (1000 - number) for number in range(30)}
 
 

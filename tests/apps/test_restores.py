@@ -1,4 +1,4 @@
-"""Computers go on syncing while the drive's database is lost and restored."""
+"""Test that computers keep syncing when the server's database is lost and restored."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_two_computers_stay_signed_in_and_bring_back_what_is_newer(
     cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
     user = someone(cluster)
     app, here, there = App(user), SyncFolder(user, tmp_path / "here"), SyncFolder(user, tmp_path / "there")
-    app("PUT", "/kept", 201, b"kept")  # the app stops to ask if none of its files is unchanged
+    app("PUT", "/kept", 201, b"kept")  # the app stops to prompt if all its files have changed
     app("PUT", "/edited.txt", 201, b"old")
     admin(cluster, "backups", "--now")
     in_time = pieces(cluster, "node1")
@@ -43,9 +43,9 @@ def test_two_computers_stay_signed_in_and_bring_back_what_is_newer(
         if chunk_id not in in_time:
             path.unlink()
     lose_database(cluster)
-    app("PROPFIND", "/", 503, Depth="0")  # after 401 an app asks its user to sign in again
+    app("PROPFIND", "/", 503, Depth="0")  # a 401 would make the app ask the user to sign in again
     admin(cluster, "backups", "--restore", "newest", "--yes")
-    assert not here.try_sync()  # the drive is read-only, and the app must not forget the restore over that
+    assert not here.try_sync()  # the server is read-only, which must not make the app forget the restore
     reopen(cluster)
     for folder in (here, here, there, there, here):
         folder.sync()

@@ -1,4 +1,4 @@
-"""A sync app loses no work when a share ends, and a guest's moves take nothing from the owner."""
+"""Test that a sync app loses no work when sharing stops, and that a guest's moves never remove the owner's files."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ FILES = {"a": b"a", "b": b"b", "c": b"c", "inner/d": b"d", "inner/e": b"e", "oth
 
 
 class Team:
-    """An owner's folder and lone file, which a guest's computer has synced."""
+    """A folder and a single file that an owner has shared, synced to a guest's computer."""
 
     def __init__(self, guest: User, home: Path, app: str) -> None:
         self.owner, self.here = someone(guest.cluster), SyncFolder(guest, home, app)
@@ -49,7 +49,7 @@ class Team:
         return {path.removeprefix("/team/"): self.owner.download(one) for path, one in found.items() if one}
 
     def work(self) -> dict[str, bytes]:
-        """Change the computer's copy, and return all that it has."""
+        """Make unsynced changes on the guest's computer, and return all its files."""
         for path in ("team/a", "team/inner/new", "team/fresh/new", "alone"):
             self.here.write(f"{self.top}/{path}", f"unsent {path}".encode())
         return self.here.files()

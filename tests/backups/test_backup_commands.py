@@ -73,7 +73,7 @@ def reconcile(cluster: Cluster, **how: Any) -> pb.ReconcileClusterResponse:
     return cluster.admin.ReconcileCluster(request, timeout=CALL_S)
 
 
-# Check
+# Consistency check
 
 
 def test_a_check_of_a_whole_cluster_finds_nothing(cluster: Cluster, alice: User) -> None:
@@ -176,7 +176,7 @@ def test_a_gateway_in_use_is_not_restored(cluster: Cluster, alice: User) -> None
     check_clean(cluster)
 
 
-# Refusing changes after a restore
+# Rejecting changes after a restore
 
 
 def test_a_restored_drive_refuses_every_change_and_offers_the_rest(cluster: Cluster, alice: User) -> None:
@@ -267,5 +267,5 @@ def go_on(cluster: Cluster, before: User, kept: str) -> None:
     assert list(told.files) == ["alice@example.org: /folder/lost"]
     alice.upload("new", b"n")
     kinds = {kind for (kind,) in cluster.rows("SELECT kind FROM event")}
-    # The backup does not contain the event about itself.
+    # A backup doesn't contain the event that records its own creation.
     assert {"backup.made", "cluster.restored", "cluster.reconciled"} - kinds == {"backup.made"}

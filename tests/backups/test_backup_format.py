@@ -1,4 +1,4 @@
-"""A backup file returns the packed rows, and is refused if it is cut off, changed, or no backup at all."""
+"""Test that rows round-trip through a backup file, and that truncated, modified or invalid files are rejected."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A backup holds the metadata of one moment. It is restored completely or not at all, on either engine."""
+"""Test that a backup is a consistent snapshot of the metadata, and that restoring it is atomic on both engines."""
 
 from __future__ import annotations
 
@@ -39,17 +39,17 @@ pytestmark = pytest.mark.quick
 
 
 class BrokenOffError(Exception):
-    """Interrupts a restore in the middle."""
+    """Raised to interrupt a restore partway through."""
 
 
 def fill(meta: Meta) -> Caller:
-    """Create rows in every table that a backup holds."""
+    """Create rows in every table that is backed up."""
     for node_id in ("n1", "n2"):
         meta.add_node(node_id)
     alice, bob = meta.enroll(), meta.enroll()
     outer = meta.mkdir(alice, "outer")
     inner = meta.mkdir(alice, "in ner é", outer)
-    for name in (r"\N", r"\.", "back\\slash\\", "'\"{},"):  # characters with a special meaning for one of the engines
+    for name in (r"\N", r"\.", "back\\slash\\", "'\"{},"):  # characters that are special in SQLite or PostgreSQL
         meta.mkdir(alice, name, inner)
     meta.run(events.record, Plain("copy.made", "line\nline\r\nand\ttab\\n \u2028\U0001f600"), by="")
     deep = meta.put(alice, "deep", 10, 20, on=("n1", "n2"), parent_id=inner)
@@ -63,7 +63,7 @@ def fill(meta: Meta) -> Caller:
     meta.orphan(alice, on=("n1",))
     meta.run(sharing.share, alice, outer, bob.email, Terms("write", None))
     meta.lose(meta.chunks_of(deep)[0], "n1")
-    meta.compare("n2", new_id())  # a file on the node that the metadata does not know
+    meta.compare("n2", new_id())  # a file on the node that isn't in the metadata
     paid = pay(meta, alice, State.COMPLETED)
     meta.run(lambda: JoinedRequest.create(account_id=alice.account_id, request_id="laptop", payment=paid))
     meta.run(lambda: AdminKey.create(name="grafana", role="view", digest="d", created_at=1, created_by="boss"))
@@ -72,9 +72,9 @@ def fill(meta: Meta) -> Caller:
 
 
 def kept(meta: Meta, **without: str) -> dict[str, list[dict[str, Any]]]:
-    """Return all rows that a backup holds, by table.
+    """Return the rows of every table that is backed up, by table name.
 
-    `without` names columns to leave out, separated by spaces, by table.
+    `without` maps a table name to a space-separated list of columns to omit.
     """
 
     def rows() -> dict[str, list[dict[str, Any]]]:
@@ -119,14 +119,14 @@ def test_what_was_backed_up_comes_back_on_either_engine(
         assert restored.rows == {name: len(rows) for name, rows in before.items()}
         assert all(rows for rows in before.values() if rows != before["upload_chunk"] and rows != before["receipt"])
         assert meta.rows("SELECT count(*) FROM stray") == [(0,)]
-        # The restored cluster trusts no old state of nodes and no operator's key, and continues the ids of events.
+        # The restored cluster doesn't trust old node states or admin keys, and event IDs continue where they left off.
         stands = meta.read(restore_mode.state)
         assert (stands.backup_made_at, bool(stands.restored_at)) == (made_at, True)
         assert meta.rows("SELECT count(*) FROM node WHERE is_online OR inventory_at IS NOT NULL") == [(0,)]
         assert meta.rows("SELECT count(*) FROM admin_key WHERE revoked_at IS NULL") == [(0,)]
         ids = [row["event_id"] for row in before["event"]]
         assert meta.run(lambda: Event.create(at=1, kind="next", message="m").event_id) > max(ids)
-        # A backup of the restored database has as many rows.
+        # A backup of the restored database contains all of its rows.
         assert {name: len(rows) for name, rows in kept(meta).items()} == meta.read(
             backup.write, io.BytesIO(), "test"
         ).rows
@@ -200,7 +200,7 @@ def test_an_upload_under_way_comes_back_abandoned(
         ]
         assert meta.used(alice.account_id) == meta.counted(alice.account_id)
         assert meta.used(alice.account_id)[1] == 0
-        # Its chunk is known, and its grace period begins with the restore.
+        # The upload's chunk is still tracked, and its grace period starts at the time of the restore.
         assert (meta.unreferenced_at(sent) or 0) >= (meta.read(restore_mode.state).restored_at or 0)
         assert meta.state(sent, "n1") == "good"
 
@@ -208,7 +208,7 @@ def test_an_upload_under_way_comes_back_abandoned(
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 @pytest.mark.lengthy
 def test_what_is_cut_or_breaks_off_changes_nothing(request: pytest.FixtureRequest, engine: str, tmp_path: Path) -> None:
-    """The restore also fails if the file ends or breaks off within the transaction, after the checksum was verified."""
+    """Also cover files that are truncated or fail inside the transaction, after the checksum check."""
     with another(request, "sqlite", tmp_path / "source") as meta:
         fill(meta)
         data = back_up(meta)
@@ -251,7 +251,7 @@ def test_the_work_of_other_gateways_waits_for_the_end_of_a_restore(
 
 
 class Waits(io.BytesIO):
-    """A backup file that cannot be read until `may_end` is set."""
+    """A backup file whose reads block until `may_end` is set."""
 
     def __init__(self, data: bytes) -> None:
         super().__init__(data)
@@ -264,7 +264,7 @@ class Waits(io.BytesIO):
 
 
 class BreaksOff(io.BytesIO):
-    """A backup file that can be read up to this tenth, and then raises an error."""
+    """A backup file that raises an error after the given number of tenths has been read."""
 
     def __init__(self, data: bytes, tenth: int) -> None:
         super().__init__(data)
@@ -321,7 +321,7 @@ def test_a_whole_file_of_other_things_is_refused(database: Meta, lines: list[Any
 def test_a_backup_of_a_newer_schema_is_refused_and_one_of_an_older_taken(
     request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
-    # A restore changes the statistics for query plans, so it must not use the database that many tests share.
+    # A restore changes the query planner's statistics, so don't use the database that other tests share.
     with another(request, engine, tmp_path) as meta:
         check_schemas(meta)
 
@@ -347,7 +347,7 @@ def size_of(data: bytes) -> int:
 
 
 def some_that_differ(database: Meta, faults: list[BaseException]) -> list[bytes]:
-    """Take backups until the last has more rows than the first, or until a writer has failed."""
+    """Take backups until the last one has more rows than the first, or a writer fails."""
     taken = [back_up(database) for _ in range(3)]
     while not faults and size_of(taken[0]) >= size_of(taken[-1]):
         taken[-1] = back_up(database)

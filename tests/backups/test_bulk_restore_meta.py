@@ -1,4 +1,4 @@
-"""A restore drops indexes and constraints while it loads rows. They must come back, and still reject bad rows."""
+"""A restore drops indexes and constraints while loading rows. Test that they're recreated and reject bad rows."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
-# More than fit into one INSERT.
+# More rows than fit in a single INSERT.
 FILES = 130
 FILE_TABLES = ("entry", "version", "chunk", "extent", "copy", "media")
 SQLITE_SCHEMA = ["SELECT name, sql FROM sqlite_master"]
@@ -48,7 +48,10 @@ RELEASED_SCHEMAS = ["0001_first", "0014_webdav", "0017_office_and_scale", "0018_
 
 @pytest.fixture(params=["sqlite", "postgres"])
 def target(request: pytest.FixtureRequest, tmp_path: Path, full_backup: bytes) -> Iterator[Meta]:
-    """Yield an empty database. It depends on `full_backup` because only one database can be open at a time."""
+    """Yield an empty database.
+
+    This fixture depends on `full_backup` because only one database can be open at a time.
+    """
     with another(request, request.param, tmp_path / "target") as meta:
         yield meta
 
@@ -78,7 +81,10 @@ def read_rows(data: bytes, table: str) -> list[list[Any]]:
 
 
 def change_last_row(data: bytes, table: str, changes: dict[str, Any]) -> bytes:
-    """Return a backup with a valid digest in which one row differs. A value of `...` is copied from the row before."""
+    """Return a backup with a valid digest in which the last row of `table` is modified.
+
+    A value of `...` is copied from the previous row.
+    """
     parts = read_parts(data)
     part = [part for part in parts[1:] if part.heading.table == table][-1]
     for column, value in changes.items():

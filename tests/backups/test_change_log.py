@@ -1,4 +1,4 @@
-"""Lose the server of a running drive, and recover it from the change log on its nodes."""
+"""Test recovering from the loss of a running server, using the change log on its nodes."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ HOUR_S = 3600
 
 @pytest.fixture
 def make_drive(make_cluster):
-    """Return a function that starts a drive with its first backup. The test runs all later rounds itself."""
+    """Return a function that starts a cluster and takes its first backup.
+
+    The test must trigger all later maintenance runs itself.
+    """
 
     def make(nodes=2, **settings):
         cluster = make_cluster(nodes=nodes, **(CALM | {"cluster_heartbeat_s": 0.5} | settings))
@@ -44,7 +47,7 @@ def stored(cluster, prefix, node_id="node1"):
 
 
 def save(user, *names):
-    """Store each file in a segment of its own."""
+    """Upload each file, and write it to its own change log segment."""
     for name in names:
         user.upload(name, name.encode())
         user.cluster.run_round("change log")
@@ -247,7 +250,7 @@ def test_the_log_lives_on_nodes_of_0_5_0_and_that_release_regains_its_money(make
     admin(cluster, "backups", "--now")
     (voucher,) = admin_json(cluster, "voucher", "add", "starter", "--yes")
     cluster.wait(lambda: "the nodes have the journal" in cluster.gateway.err.read_text(), what="its journal")
-    # `upgrade` leaves this file in the gateway's working folder.
+    # `upgrade` leaves this file in the gateway's working directory.
     way_back = cluster.logs / "before-upgrade" / "0020_selling.backup"
     way_back.parent.mkdir()
     admin(cluster, "backup", way_back)

@@ -1,4 +1,4 @@
-"""Recover a drive whose change log has met a second gateway, a new key, full nodes, a wrong clock or a shutdown."""
+"""Test change log recovery with a second gateway, a new master key, full nodes, a wrong clock or a shutdown."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 
-# The tests run the rounds themselves.
+# The tests trigger maintenance runs themselves.
 SETTINGS = CALM | {"cluster_heartbeat_s": 0.5}
 
 
 def first_user(cluster):
-    """Enroll a user, and make the drive's first backup."""
+    """Register a user, and take the cluster's first backup."""
     alice = cluster.enroll("alice@example.org")
     cluster.run_round("backups")
     return alice
@@ -42,7 +42,7 @@ def newest_backup(cluster):
 
 
 def use_new_master_key(cluster):
-    """Return the fingerprint of the old key, once no account needs it."""
+    """Rotate the master key, wait until no account uses the old key, and return its fingerprint."""
     run_secrets(cluster.data, "add", "master")
     (master,) = (one for one in json.loads(run_secrets(cluster.data, "list", "--json")) if one["name"] == "master")
     old, new = master["fingerprints"]
@@ -68,7 +68,7 @@ def test_two_gateways_that_write_the_log_while_it_is_merged_lose_nothing(make_cl
         names = [f"{gateway.port} {number}" for number in range(MAX_SEGMENTS * 3 // 4)]
         for name in names:
             save(User(gateway, alice.email, alice.user_id, alice.token), name)
-            # Only the gateway that holds the lease of the upkeep merges.
+            # Only the gateway that holds the maintenance lease merges segments.
             if gateway is one:
                 gateway.run_round("backup copies")
         return names
@@ -133,7 +133,7 @@ def test_a_log_that_outgrows_its_backup_gets_one_new_backup_and_then_leaves_the_
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     alice = first_user(cluster)
     first_backup = newest_backup(cluster)
-    # One large value stands for the thousands of uploads that would fill the log.
+    # One large value simulates the thousands of uploads that would fill the log.
     for name in (dice().randbytes(MIN_OUTGROWN_BYTES).hex(), "Alice"):
         cluster.change(f"UPDATE account SET full_name = '{name}'")
         cluster.run_round("change log")
@@ -203,7 +203,7 @@ def test_hourly_moments_are_kept_again_after_the_clock_was_a_year_ahead(make_clu
 def test_trials_that_keep_failing_cost_one_whole_backup_an_hour(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     save(first_user(cluster), "a")
-    # No restore accepts an account whose master key is unknown.
+    # A restore always rejects an account whose master key is unknown.
     cluster.change("UPDATE account SET wrapped_key = '00000000:unknown'")
 
     def backup_after(minutes):

@@ -1,4 +1,4 @@
-"""A backup with its segments equals the database, whichever table has changed, and in whichever order it commits."""
+"""Test that a backup plus its segments matches the database, for changes to any table and in any commit order."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def folded(segments, base=None):
 
 
 class Log:
-    """A backup and its segments in memory."""
+    """An in-memory backup and its change log segments."""
 
     def __init__(self, database):
         self.database = database
@@ -59,7 +59,7 @@ class Log:
         self.segments = []
 
     def ship(self, meanwhile=lambda: None):
-        """Write a segment, and compare the log's end with a backup from the same snapshot."""
+        """Write a segment, and check that the replayed log matches a full backup of the same snapshot."""
         file = io.BytesIO()
         written, truth = self.database.read(lambda: (change_marks.write_segment(file, "test"), whole_backup()))
         meanwhile()

@@ -1,4 +1,4 @@
-"""The change log stays short, and the series of earlier moments reaches back without keeping what was erased."""
+"""Test that the change log stays short, and that older restore points are kept without retaining erased data."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ def contents(cluster, node_id):
 
 
 def scrub(cluster, node_id):
-    """Run a whole pass, and return how many bad copies it found."""
+    """Run a full scrub, and return the number of bad copies found."""
     cluster.admin.StartScrub(pb.StartScrubRequest(admin_key=admin_key(cluster), node_id=node_id))
     query = f"SELECT scrub_bad FROM node WHERE node_id = '{node_id}' AND scrub_asked_at IS NULL"
     ((bad_count,),) = cluster.wait(lambda: cluster.run_round("scrub") or cluster.rows(query), what="the scrub's end")

@@ -1,4 +1,4 @@
-"""Test that damage in the live database raises an alert, and never costs the good backup on the nodes."""
+"""Test that damage to the live database raises an alert, and never destroys the good backup on the nodes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def start_drive(cluster):
 
 
 def read_pages(cluster, condition):
-    """Return the root pages of some tables or indexes by their offsets. The gateway must be stopped."""
+    """Return the root pages of the matching tables or indexes, by file offset. Stop the gateway first."""
     path = cluster.data / "metadata.sqlite3"
     with closing(sqlite3.connect(path)) as database:
         ((size,),) = database.execute("PRAGMA page_size")
@@ -57,7 +57,7 @@ def restart(cluster):
 
 
 def store_files_and_lose_a_write(cluster):
-    """Store files, and then put the folder indexes back to their earlier pages. No query notices that."""
+    """Upload files, then revert the folder indexes to their earlier pages. No query detects this damage."""
     start_drive(cluster)
     cluster.stop_gateway()
     stale_pages = read_pages(cluster, "type = 'index' AND tbl_name = 'entry' AND sql LIKE '%parent_id%'")
@@ -71,7 +71,7 @@ def store_files_and_lose_a_write(cluster):
 
 
 def flip_bit(cluster, table, position=20):
-    """Change one bit of a wrapped key, as faulty memory would before a write."""
+    """Flip one bit of a wrapped key, as faulty memory might before a write."""
     ((key,),) = cluster.rows(f"SELECT MIN(wrapped_key) FROM {table} WHERE wrapped_key <> ''")
     flipped = key[:position] + chr(ord(key[position]) ^ 1) + key[position + 1 :]
     cluster.change(f"UPDATE {table} SET wrapped_key = '{flipped}' WHERE wrapped_key = '{key}'")
@@ -100,7 +100,7 @@ def test_recovery_and_export_keep_both_files_that_a_damaged_index_let_share_a_na
     cluster = make_cluster(nodes=1, **SETTINGS)
     store_files_and_lose_a_write(cluster)
     alice = cluster.login(ALICE)
-    # The stored files are invisible now, so a sync app would send them again.
+    # The uploaded files are now invisible, so a sync app would upload them again.
     alice.upload("a", b"again")
     other_id = alice.upload("a (2)", b"other").file_id
     cluster.run_round("change log")
@@ -227,7 +227,7 @@ def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, req
     pass_hours(cluster, 1.1)
     assert cluster.login(ALICE).download(file_id) == b"photo"
 
-    # Only the restore test looks at every file's key. Its failure leads to a repair and a new backup.
+    # Only the restore test checks every file's key. When it fails, it triggers a repair and a new backup.
     flip_bit(cluster, "version")
     cluster.run_round("change log")
     with suppress(AssertionError):

@@ -1,4 +1,4 @@
-"""Run the commands of the page on disaster recovery on a cluster with certificates that loses its gateway."""
+"""Run the commands from the manual's disaster recovery page on a TLS cluster that loses its gateway."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NODES = ("node1", "node2")
 
 
 def follow(cluster: TlsCluster, text: str) -> None:
-    """Run the commands of the text. Only the addresses of servers are changed."""
+    """Run the commands in `text`, changing only the server addresses."""
     for line in (line for _, block in blocks(text) for line in block.splitlines()):
         _, *words = shlex.split(line.replace("0.0.0.0", HOST), comments=True)
         if words[0] == "gateway":

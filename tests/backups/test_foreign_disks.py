@@ -1,4 +1,4 @@
-"""Export and recover when a disk is out of date, or belongs to another installation."""
+"""Test export and recovery when a disk is out of date or belongs to another installation."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ ALICE = "alice@example.org"
 
 @pytest.fixture(scope="module")
 def disks(make_shared_cluster, tmp_path_factory):
-    """Our cluster, a copy of its first disk from before the file "new", and another installation's newer disk."""
+    """Return our cluster, a stale copy of its first disk, and a newer disk from another installation.
+
+    The stale copy is taken before the file "new" is uploaded.
+    """
     folder = tmp_path_factory.mktemp("disks")
     ours = make_shared_cluster(nodes=2, **SETTINGS)
     alice = ours.enroll(ALICE)
@@ -35,7 +38,7 @@ def disks(make_shared_cluster, tmp_path_factory):
     theirs = make_shared_cluster(nodes=1, **SETTINGS)
     bob = theirs.enroll("bob@example.org")
     theirs.run_round("backups")
-    # Each name is at least a second after the last, so these sort after all of ours.
+    # Each segment's name is at least a second later than the previous one, so these sort after all of ours.
     save(bob, *"0123456789")
     foreign = shutil.copytree(theirs.node_folder("node1"), folder / "foreign/node_storage_node1")
     return ours, stale, foreign

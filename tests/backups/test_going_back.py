@@ -1,4 +1,4 @@
-"""After `upgrade --back`, release 0.4.0 replays today's journal over its own older backup."""
+"""Test that after `upgrade --back`, release 0.4.0 can replay the current journal on top of its own older backup."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ FREE_BYTES = 100
 LASTING = Offer("ever", "Ever", "", 20_000, 500, 500)
 IN_SHILLINGS = replace(LASTING, currency="KES")
 
-# Release 0.4.0 runs this with the paths of a backup and a journal. It prints the rows that it then has.
+# A script for release 0.4.0. It takes the paths of a backup and a journal, and prints the resulting rows.
 RESTORE_AND_REPLAY = """
 import json, sys
 from pathlib import Path
@@ -66,14 +66,17 @@ finally:
 
 
 def sell_ordinarily(database, buyer):
-    """Sell by Campay and by a voucher in XAF, leave a second voucher unused, and return the IDs of both payments."""
+    """Make a Campay sale and a voucher sale in XAF, and return both payment IDs.
+
+    A second voucher is left unused.
+    """
     bought_id = buy(database, buyer, MONTH)
     database.run(vouchers.add, ["1" * 64, "2" * 64], LASTING, "", "boss")
     return bought_id, database.run(vouchers.redeem, buyer, "1" * 64, PLENTY, "").payment_id
 
 
 def sell_in_new_ways(database, buyer):
-    """Sell by a transfer, as a gift and in shillings, and rebuild a payment whose storage is not known."""
+    """Make transfer, gift and shilling sales, and rebuild a payment whose storage amount is unknown."""
     transfer_id = order_transfer(database, buyer, LASTING)
     database.run(claims.claim, buyer, transfer_id, "SGH7K2LM9P", "", visitor())
     database.run(claims.confirm, Confirmation(transfer_id, "SGH7K2LM9P", 500), visitor(), "boss")
@@ -96,7 +99,7 @@ def written_journal(database, **options):
 
 
 def go_back(journal_file, folder):
-    """Let the code of 0.4.0 restore its backup and replay a journal, and return the rows that it then has."""
+    """Use release 0.4.0 to restore its backup and replay a journal, and return the resulting rows."""
     archive = subprocess.check_output(["git", "archive", RELEASE_0_4_0, "cloudgrpc"], cwd=ROOT)
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         files.extractall(folder, filter="data")
@@ -112,8 +115,8 @@ def test_the_last_release_regains_ordinary_sales_and_credits_no_other(request, t
         restore(upgraded, BACKUP_OF_0_4_0.read_bytes())
         upgraded.sql("UPDATE cluster SET restored_at = NULL")
         earlier_vouchers = dict(upgraded.rows("SELECT digest, payment_id FROM voucher"))
-        # The backup's addresses were numbered like those of `enroll`. A replay finds a buyer by the address, and an
-        # address that has had its free storage gets none.
+        # The email addresses in the backup are numbered like the ones that `enroll` generates, so they would clash. A
+        # replay finds customers by email address, and an address only gets free storage once.
         upgraded.sql("UPDATE account SET email = 'earlier.' || email")
         buyer = upgraded.enroll(FREE_BYTES)
         own_values = f"email = 'buyer@example.org', quota_bytes = {FREE_BYTES}"
@@ -126,7 +129,7 @@ def test_the_last_release_regains_ordinary_sales_and_credits_no_other(request, t
     regained = go_back(journal_file, tmp_path / "released")
     assert regained["payments"] == {bought_id: "completed", redeemed_id: "completed"}
     assert regained["vouchers"] == {**earlier_vouchers, "1" * 64: redeemed_id, "2" * 64: ""}
-    # The buyer's account is created again, and the storage of the lost sales must not become free storage.
+    # The customer's account is recreated. Storage from the lost sales must not turn into free storage.
     assert regained["quotas"][buyer.account_id] == FREE_BYTES + MONTH.storage_bytes + LASTING.storage_bytes
 
 

@@ -1,4 +1,4 @@
-"""Test that a backup into a file leaves no part of itself behind if the command is killed."""
+"""Test that a backup to a file leaves no partial file behind if the command is killed."""
 
 from __future__ import annotations
 

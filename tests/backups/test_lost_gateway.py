@@ -1,4 +1,4 @@
-"""Test restoring a backup to a new gateway, after the old one and its database were lost and the nodes stayed."""
+"""Test restoring a backup to a new gateway when the old gateway and its database are lost but the nodes survive."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ SETTINGS: dict[str, Any] = {
     ids=" to ".join,
 )
 def databases(request: pytest.FixtureRequest) -> Iterator[list[Database | None]]:
-    """Return the databases of the old and the new gateway. None stands for SQLite."""
+    """Yield the databases for the old and new gateways. None means SQLite."""
     postgres: Postgres | None = request.getfixturevalue("postgres") if "postgres" in request.param else None
     made = [postgres.fresh_database() if postgres and engine == "postgres" else None for engine in request.param]
     yield made
@@ -151,7 +151,7 @@ def test_a_gateway_that_is_killed_in_a_restore_has_all_of_the_backup_or_nothing(
             orders.unlink()
             cluster.gateway.start()
             cluster.wait_ready(cluster.gateway, cluster.port)
-        # The gateway was killed after the restore but before its reply, so restoring again must be refused.
+        # The gateway was killed after restoring but before responding, so a second restore must be rejected.
         assert "admin reconcile" in admin(cluster, "restore", backup, "--yes", exit_code=Exit.NOT_NOW)
         alice = cluster.login("alice@example.org")
         assert [folder.folder_name for folder in alice.ls().folders] == ["kept"]
@@ -181,7 +181,9 @@ def write_backup(path: Path) -> None:
 
 
 def lose_the_gateway(cluster: Cluster, database: Database | None) -> None:
-    """Kill all processes, delete the gateway's database, and start a gateway with an empty one. Its secrets stay."""
+    """Kill all processes, delete the gateway's database, and restart the gateway with an empty one.
+    Its secrets are kept.
+    """
     cluster.kill(*cluster.programs)
     for path in cluster.data.glob("metadata.sqlite3*"):
         path.unlink()

@@ -1,4 +1,4 @@
-"""Delete the server while people pay and redeem vouchers, let a node plant files, and recover from the nodes."""
+"""Test recovery from the nodes after the server is lost during purchases and a node plants forged backup files."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from support.settings import LOGGED, UNHURRIED
 pytestmark = pytest.mark.slow
 
 SETTINGS = {**UNHURRIED, **LOGGED, "upkeep_inventory_s": 1, "payments_look_s": 0.5}
-PHONES = ("237670000001", "237670000015", "237670000011")  # pays at once, pays later, declines
+PHONES = ("237670000001", "237670000015", "237670000011")  # pays immediately, pays later, declines
 
 
 def redeem(user, code):
@@ -30,7 +30,7 @@ def redeem(user, code):
 
 
 def plant(cluster, node_id):
-    """Let a node extend the newest backup and segment by a piece, and invent a later one of each."""
+    """On one node, forge an extra piece for the newest backup and segment, and a newer one of each."""
     for prefix in (BACKUPS, SEGMENTS):
         last, path = max(one for one in cluster.chunk_files_and_pieces(node_id).items() if one[0].startswith(prefix))
         for chunk_id in (f"{int(last, 16) + 1:032x}", f"{prefix}f{'0' * 11}00010000"):
@@ -111,7 +111,7 @@ def test_a_server_that_is_deleted_during_payments_loses_no_file_and_no_franc(mak
             redeem(old, spent["code"])
         with refused("NOT_FOUND", "voucher_unknown"):
             redeem(old, revoked["code"])
-        # A redemption whose answer was lost is repeated, and counts once.
+        # Retrying a redemption whose response was lost must only count it once.
         numbers = {redeem(old if code in codes[:3] else new, code).receipt_number for code in codes}
         assert len({*numbers, receipt.receipt_number}) == 7
         assert cluster.rows("SELECT COUNT(*) FROM payment WHERE mode = 'voucher'") == [(7,)]

@@ -1,6 +1,6 @@
-"""Which row wins when a replay meets payments that differ from the journal's, and which rows it leaves alone.
+"""Test which row wins when payments in the database and the journal differ, and which rows a replay leaves alone.
 
-Each test changes the database or the journal's rows directly, because a real restore is slow.
+Each test edits the database or the journal's rows directly, because a real restore is slow.
 """
 
 from __future__ import annotations
@@ -109,7 +109,7 @@ def test_a_payment_gets_the_reference_that_campay_gave_it_after_the_backup(datab
 
 
 def go_back(database):
-    """Undo all purchases as a rollback would, and return the records of the timeline that has them."""
+    """Undo all purchases as a rollback would, and return the records of the timeline that contains them."""
     records = database.read(journal.read_database)
     for table in ("storage_grant", "transaction_alias", "last_claim", "payment"):
         database.sql(f"DELETE FROM {table}")

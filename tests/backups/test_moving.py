@@ -1,4 +1,4 @@
-"""Move a drive to a second gateway while the first one runs, call a move off, and rename a drive."""
+"""Test moving a running cluster to a new gateway, cancelling a move, and changing the cluster's hostname."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ LATE_BACKUPS = FAULTS / "late_backup_launcher.py"
 
 
 class Servers:
-    """An old and a new gateway with the same secrets. The nodes call a name, which leads to `named`."""
+    """An old and a new gateway with the same secrets. The nodes connect through a proxy that forwards to `named`."""
 
     def __init__(self, make_cluster, stack, database=None, **settings):
         self.named = self.old = make_cluster(nodes=0, database=database, **SETTINGS, **settings)
@@ -107,7 +107,7 @@ def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session
         assert all(one.result() == "drive_moving" for one in busy)
         with refused("UNAVAILABLE", "drive_moving"):
             slow.result()
-    with refused("UNAVAILABLE", "drive_moving"):  # or the key would work again on the new server
+    with refused("UNAVAILABLE", "drive_moving"):  # otherwise the revoked key would work again on the new server
         alice.end_key("phone")
     assert all(old.login(alice.email).download(file_id) == stored[file_id] for file_id in list(stored)[:2])
     old.kill_gateway()
@@ -161,7 +161,7 @@ def test_a_payment_that_ends_during_a_move_is_credited_by_the_new_server_alone(m
     alice = old.enroll("alice@example.org")
     free_bytes, payment_id = alice.quota(), alice.buy("237670000001").payment_id
     old.kill_gateway()
-    old.change("UPDATE cluster SET is_stopped = TRUE")  # as after a kill in the middle of `move`
+    old.change("UPDATE cluster SET is_stopped = TRUE")  # as if killed in the middle of `move`
     old.start_gateway()
     with refused("UNAVAILABLE", "drive_moving"):
         alice.buy("237670000001")
@@ -192,7 +192,7 @@ def test_a_move_that_was_called_off_accepts_writes_and_cannot_be_taken_over(make
     servers.wait_for_nodes()
     assert "isn't the final backup" in admin(new, "move", "--from", backup, "--yes", exit_code=Exit.NOT_NOW)
     admin(new, "backups", "--restore", backup, "--yes")
-    with refused("UNAUTHENTICATED"):  # the session may have been ended since
+    with refused("UNAUTHENTICATED"):  # the user may have signed out since the backup
         at(new, alice).names()
 
 
@@ -216,7 +216,8 @@ def test_a_gateway_that_was_replaced_by_a_recovery_learns_it_from_the_nodes_and_
         alice.delete(file_id, permanent=True)
     admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
 
-    # A node invents later marks. The old gateway may have read the true one on node1 before node2 had it.
+    # Make node2 forge later marks. Wait for the real mark first: the old gateway may have read it from node1 before
+    # node2 received it.
     ((mark, path),) = old.wait(
         lambda: [one for one in old.chunk_files_and_pieces("node2").items() if one[0].startswith(MARKS)],
         what="the mark on node2",
@@ -224,7 +225,7 @@ def test_a_gateway_that_was_replaced_by_a_recovery_learns_it_from_the_nodes_and_
     ((cluster_id,),) = new.rows("SELECT cluster_id FROM cluster")
     for forged in (f"{MARKS}e{mark[13:]}", mark_id(0xE000_0000, cluster_id, b"a guess")):
         shutil.copy(path, path.with_name(path.name.replace(mark, forged)))
-    admin(new, "move", "--cancel", "--yes")  # looks at the nodes
+    admin(new, "move", "--cancel", "--yes")  # makes the gateway check the nodes
     assert new.login(alice.email).download(file_id) == b"kept"
     assert admin_json(new, "--status")["mode"] == "open"
 
@@ -241,7 +242,7 @@ def test_a_node_takes_the_new_name_only_once_it_answers_and_keeps_it(tmp_path):
             cluster.kill_gateway()
             cluster.start_gateway(web_public_url=f"https://{host}", web_former_hosts=f'["{HOST}"]')
 
-        rename("127.0.0.9")  # where the gateway does not listen
+        rename("127.0.0.9")  # the gateway doesn't listen on this address
         cluster.wait(lambda: "couldn't switch to" in cluster.node("node1").err.read_text(), what="the node's attempt")
         assert "former_name" in warning_codes(cluster)
         assert read_joined(cluster.certs).cluster_host == HOST

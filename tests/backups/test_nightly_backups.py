@@ -1,4 +1,4 @@
-"""A machine with nothing but a key runs the cron line of the documentation for a month."""
+"""Run the manual's cron job for a month, on a machine that has nothing but an access key."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Machine(Person):
         self.write("home/Documents/diary", b"a line" * self.day)
 
     def night(self):
-        """Run the line as cron does, and return what cron would mail."""
+        """Run the nightly command as cron would, and return the output that cron would email."""
         self.work()
         (line,) = re.findall(r"^0 2 \* \* \* (.+)", PAGE, re.MULTILINE)
         line, count = re.subn(r"--gateway \S+ --tls", f"--gateway {self.cluster.address}", line)
@@ -47,7 +47,7 @@ class Machine(Person):
         )
 
     def quiet_nights(self, count):
-        """Do the same without starting a process for each night."""
+        """Run `count` nightly backups without starting a process for each one."""
         self.environment["CLOUDGRPC_KEY"] = (self.folder / "home" / "backup.key").read_text()
         for _ in range(count):
             self.work()

@@ -1,4 +1,4 @@
-"""Test the backups that a gateway keeps on its nodes, and a recovery from them while the nodes keep running."""
+"""Test the backups that a gateway stores on its nodes, and recovery from them while the nodes keep running."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def pieces(cluster, node_id):
 
 
 def lose_database(cluster, database=None):
-    """Start the gateway again with its secrets and an empty database, and wait for the nodes that run."""
+    """Restart the gateway with its secrets and an empty database, and wait for running nodes to connect."""
     cluster.kill_gateway()
     for path in cluster.data.glob("metadata.sqlite3*"):
         path.unlink()
@@ -41,7 +41,7 @@ def lose_database(cluster, database=None):
 
 
 def back_up(cluster):
-    """Make a whole backup, and return its name."""
+    """Take a full backup, and return its name."""
     admin(cluster, "backups", "--now")
     return cluster.rows("SELECT MAX(name) FROM node_backup WHERE is_base")[0][0]
 
@@ -66,7 +66,8 @@ def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluste
 
     lose_database(cluster, request.getfixturevalue("postgres_database") if engine == "postgres" else None)
     assert "the nodes contain files" in admin(cluster, "--status")
-    admin(cluster, "reconcile", "--open", "--force", "--yes", exit_code=Exit.NOT_NOW)  # it would delete all chunks
+    # opening now would delete all chunks
+    admin(cluster, "reconcile", "--open", "--force", "--yes", exit_code=Exit.NOT_NOW)
     with refused("UNAVAILABLE", "drive_restored"):
         cluster.enroll("early@example.org")
     admin(cluster, "backups", "--restore", "newest", "--yes")
@@ -168,7 +169,7 @@ def test_what_was_revoked_after_the_last_backup_is_revoked_from_the_moment_of_th
     admin(cluster, "reports", "suspend", of_mallory.link_id, "--reason", "phishing")
     cluster.run_round("change log")
 
-    # No round of upkeep may help: the restore itself must apply the revocations.
+    # Keep maintenance from running: the restore itself must apply the revocations.
     cluster.settings["upkeep_round_s"] = 3600
     lose_database(cluster)
     summary = admin(cluster, "backups", "--restore", earlier, "--yes")
@@ -252,7 +253,7 @@ def test_money_that_no_key_opens_keeps_the_drive_closed_until_the_operator_insis
     cluster.run_round("change log")
     cluster.kill_gateway()
     for chunk_id, path in pieces(cluster, "node1").items():
-        if chunk_id not in before:  # each name has its own key
+        if chunk_id not in before:  # each name has its own key, so a renamed piece can't be decrypted
             path.rename(path.with_name(path.name.replace(chunk_id, f"{SEGMENTS}f{chunk_id[13:]}")))
     lose_database(cluster)
     admin(cluster, "backups", "--restore", earlier, "--yes")

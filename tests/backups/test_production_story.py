@@ -1,4 +1,4 @@
-"""An operator restores a lost database from a backup, with the production defaults."""
+"""Scenario: an admin restores a lost database from a backup, with the production defaults."""
 
 import pytest
 import requests

@@ -1,4 +1,4 @@
-"""A restored drive deletes nothing, reports what to check, and accepts writes once that is done or forced."""
+"""Test that a restored server deletes nothing, lists what to check, and allows writes once reconciled or forced."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ DAY = 24 * HOUR
 
 
 def restored(database: Meta) -> None:
-    """Mark the cluster as restored from a backup a moment ago."""
+    """Mark the cluster as just restored from a backup."""
     database.sql("UPDATE cluster SET restored_at = 1, backup_made_at = 1")
     database.age("cluster", "restored_at", -database.run(now) + 1)
 
@@ -56,7 +56,7 @@ def test_nothing_goes_until_it_is_reconciled(database: Meta) -> None:
     restored(database)
 
     def collect() -> tuple[int, bool, list[str], int]:
-        database.sql(f"DELETE FROM copy WHERE chunk_id = '{orphan}'")  # now a chunk without copies
+        database.sql(f"DELETE FROM copy WHERE chunk_id = '{orphan}'")  # leaves a chunk with no copies
         return (
             database.run(orphans.doom_orphans, DAY, 10),
             database.run(orphans.doom_stray, "pool", stray, DAY, [], 1),
@@ -67,7 +67,7 @@ def test_nothing_goes_until_it_is_reconciled(database: Meta) -> None:
     assert collect() == (0, False, [], 0)
     inventory(database, "pool")
     open_up(database)
-    # Unknown files age only from here on. Until now, a restore of a later backup could have made them known.
+    # Unknown files only start to age now. Until this point, restoring a later backup could have accounted for them.
     dooms, dooms_stray, deletes, forgets = collect()
     assert (dooms, dooms_stray, set(deletes), forgets) == (1, False, {doomed, aging}, 1)
     database.age("stray", "first_seen_at", 9 * DAY)
@@ -114,9 +114,9 @@ def test_what_was_stored_after_the_backup_does_not_stop_collecting_once_it_is_op
 def test_a_copy_that_was_to_go_is_the_last_one_maybe_and_stays(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
-    """The copy was marked for deletion in the backup.
+    """Keep a copy that the backup has marked for deletion.
 
-    Since then it may have been deleted, and made again after the others were lost.
+    Since the backup, it may have been deleted and then recreated after the other copies were lost.
     """
     alice = database.enroll()
     for node_id in ("n1", "n2"):
@@ -132,7 +132,7 @@ def test_a_copy_that_was_to_go_is_the_last_one_maybe_and_stays(
         meta.compare("n2", chunk_id)
         open_up(meta, force=True)
         assert meta.read(orphans.doomed_on, "n2", 10) == []
-        # The copy is verified first, and then counts as good.
+        # The copy only counts as good after it has been verified.
         assert (chunk_id, "n2") in [(one.chunk_id, one.node_id) for one in meta.read(copies.doubts, 10)]
         assert meta.run(copies.add_good, chunk_id, "n2")
 
@@ -140,7 +140,7 @@ def test_a_copy_that_was_to_go_is_the_last_one_maybe_and_stays(
 def test_what_an_upload_sent_that_ended_with_the_restore_keeps_its_grace_from_the_opening_on(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
-    """The upload may have finished after the backup was taken. A later backup would then contain its file."""
+    """The upload may have finished after the backup was taken, so a later backup could contain its file."""
     alice = database.enroll()
     sent = database.send(database.begin(alice, "a.txt", 5), 0, 5)
     data = back_up(database)
@@ -177,7 +177,7 @@ def test_payments_are_asked_about_again(database: Meta, request: pytest.FixtureR
     processing = pay(database, alice, State.PROCESSING, reference="r1", look_at=None, looks=99)
     failed = pay(database, alice, State.FAILED, reference="r2")
     cancelled = pay(database, alice, State.CANCELLED, is_unclear=True)
-    pay(database, alice, State.FAILED)  # certainly never sent to Campay
+    pay(database, alice, State.FAILED)  # definitely never sent to Campay
     pay(database, alice, State.FAILED, reference="r3", created_at=moment - 31 * DAY)
     pay(database, alice, State.COMPLETED, reference="r4")
     elsewhere = pay(database, alice, State.PROCESSING, reference="r5", mode="sandbox")
@@ -189,7 +189,7 @@ def test_payments_are_asked_about_again(database: Meta, request: pytest.FixtureR
         assert due is not None
         assert set(due) == doubtful
         assert set(meta.run(payments.take_due, "demo", HOUR, 99)) == doubtful
-        # A payment that was only recorded in the backup may have been sent to Campay since then.
+        # A payment that was still pending in the backup may have been sent to Campay since then.
         assert meta.rows(f"SELECT state FROM payment WHERE payment_id = '{pending}' AND is_unclear") == [
             ("processing",)
         ]

@@ -1,4 +1,4 @@
-"""Test that trials of a restore leave no copies of the database in the gateway's data folder."""
+"""Test that restore tests leave no copies of the database in the gateway's data folder."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def cluster(make_cluster):
 
 @pytest.fixture
 def trial(cluster, tmp_path):
-    """The words of a command that tries a backup of the cluster."""
+    """The command-line arguments for running a restore test on a backup of the cluster."""
     backup = str(tmp_path / "drive.backup")
     cluster.enroll("alice@example.org")
     admin(cluster, "backup", backup)

@@ -1,4 +1,4 @@
-"""What was ended after a backup stays ended after its restore, or the operator is told and can suspend it."""
+"""Test that access revoked after a backup stays revoked on restore, or that the admin is told and can suspend it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-# Without backups on the nodes there is no journal, which would revoke everything again before the operator does.
+# Turn off node backups so that there's no journal. It would reapply the revocations before the admin could.
 SETTINGS = {**LOST_GATEWAY, "upkeep_backup_s": 0}
 
 ALICE, BOB, MALLORY = "alice@example.org", "bob@example.org", "mallory@example.org"
@@ -31,12 +31,12 @@ ALICE, BOB, MALLORY = "alice@example.org", "bob@example.org", "mallory@example.o
 
 @pytest.fixture(params=["sqlite", "postgres"])
 def database(request: pytest.FixtureRequest) -> Database | None:
-    """Return the database of the new gateway. None stands for SQLite."""
+    """Return the database for the new gateway. None means SQLite."""
     return request.getfixturevalue("postgres_database") if request.param == "postgres" else None
 
 
 class Restored:
-    """A drive with the folders kept, ended and narrowed, restored to the time when all had a link and a share."""
+    """A cluster restored to a time when the folders "kept", "ended" and "narrowed" each had a link and a share."""
 
     def __init__(self, cluster: Cluster, database: Database | None) -> None:
         self.cluster = cluster
@@ -62,7 +62,7 @@ class Restored:
         return {one.share_name: one.permission for one in self.bob.shared_with_me()}
 
     def open_links(self) -> set[str]:
-        """Return the folders that a visitor without a password can download."""
+        """Return the folders that a visitor can download without a password."""
         answers = {name: requests.get(f"{link.url}?download=1", timeout=60) for name, link in self.links.items()}
         return {name for name, answer in answers.items() if answer.content.startswith(b"PK")}
 

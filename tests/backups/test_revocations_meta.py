@@ -1,4 +1,4 @@
-"""What was revoked after a backup is revoked again after its restore, from a journal or from a later backup."""
+"""Test that revocations made after a backup are reapplied on restore, from a journal or a later backup."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ pytestmark = pytest.mark.quick
 POLICY = LinkPolicy(default_days=0, max_days=0, upload_bytes=1000)
 OPEN_TERMS = LinkTerms("upload", "", "", max_downloads=0, max_upload_bytes=1000, notify=False, until_at=None)
 
-# Release 0.4.0 wrote these two files. In the backup, one member of a folder has joined by an invitation link, and
-# another was named. In the journal, the folder's owner has then redeemed a voucher.
+# A backup and a journal written by release 0.4.0. In the backup, one member of a folder joined through an invitation
+# link, and another was added directly. In the journal, the folder's owner has since redeemed a voucher.
 RELEASED = Path(__file__).parent / "released"
 
 
@@ -200,7 +200,7 @@ def test_a_link_is_suspended_if_the_restore_brings_back_what_was_taken_out_of_it
         assert suspended_cases() == exposing
         assert len(restored.rows("SELECT 1 FROM notice WHERE kind = 'link_needs_check'")) == len(exposing)
 
-        # A node that comes late does not undo the owner's decision.
+        # Replaying the journal from a node that reconnects late must not undo the owner's decision.
         restored.run(links.change, alice, link_ids["trashed"], {}, POLICY)
         restored.run(revocation_replay.replay, records)
         assert suspended_cases() == exposing[1:]
@@ -241,7 +241,7 @@ def test_the_owner_and_the_operator_learn_of_removed_files_that_are_back_in_a_sh
     records = journal_of(database)
 
     with restored_from(data) as restored:
-        # A second node with the same journal causes no second notice.
+        # Replaying the same journal from a second node must not send a second notification.
         for _ in range(2):
             restored.run(revocation_replay.replay, records)
         assert sorted(restored.rows("SELECT email, line FROM notice WHERE kind = 'shared_again'")) == [
@@ -310,7 +310,7 @@ def test_a_journal_that_does_not_fit_changes_nothing_and_lets_the_restore_go_on(
 
 
 def lose_revocations(database, *revoked):
-    """Return a journal with these further kinds and subjects, and delete all revocations from the database."""
+    """Record extra (kind, subject) revocations, then delete all revocations and return a journal of them."""
     for kind, subject in revoked:
         database.run(revocations.note, kind, subject)
     records = journal_of(database)
@@ -420,7 +420,7 @@ def test_a_restored_link_allows_only_what_its_earlier_and_later_terms_both_allow
 
 
 def test_reading_a_journal_takes_no_connection_to_the_database(monkeypatch):
-    """The gateway reads it in a thread that would keep its connection for ever, also after a restart of PostgreSQL."""
+    """The gateway reads journals in a thread that would keep its connection forever, even if PostgreSQL restarts."""
     monkeypatch.setattr(schema, "DATABASE", None)
     assert records_in(io.BytesIO((RELEASED / "0.4.0.journal").read_bytes())).cluster_id
 
@@ -437,7 +437,7 @@ def test_a_journal_of_the_last_release_is_replayed_and_its_invited_members_are_r
 
 def test_the_last_release_can_replay_todays_journal_after_going_back(database):
     def layout(file):
-        """Return the schema that a journal demands, and the columns of the tables that a replay stores whole."""
+        """Return the schema that a journal requires, and the columns of the tables that a replay copies in full."""
         parts = list(restoring.parts_of(file))
         columns = {part.heading.table: set(part.heading.columns) for part in parts[1:]}
         return parts[0].schema, [columns[table] for table in ("payment", "storage_grant", "voucher")]

@@ -1,4 +1,4 @@
-"""How files are grouped into timelines, which timeline is the newest, and when a database may continue by itself."""
+"""Test how files are grouped into timelines, which timeline is newest, and when a database may resume automatically."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def name(number):
 
 
 def log_file(prefix, start, end, writer, generation, earlier):
-    """Return a file that was written `end` seconds after 1970. Without a writer, it's one of 0.6.0."""
+    """Return a file written `end` seconds after the epoch. An empty `writer` means that 0.6.0 wrote it."""
     history = {one: name(last) for one, last in {**earlier, writer: end}.items()} if writer else {}
     manifest = Manifest(end * SECOND_US, 1, [], log_start=name(start), log_end=name(end))
     manifest.generation, manifest.writer, manifest.history = generation, writer, history
@@ -29,7 +29,7 @@ def log_file(prefix, start, end, writer, generation, earlier):
 
 
 def base(number, writer="", generation=0, **earlier):
-    """Return a full backup that starts a chain, and was made while the segment up to `number + 1` was written."""
+    """Return a full backup that starts a chain, taken while the segment up to `number + 1` was written."""
     file = log_file(BACKUPS, number, number, writer, generation, earlier)
     file.manifest.log_end = name(number + 1)
     return file

@@ -1,4 +1,4 @@
-"""Put an older database back, revive a replaced server, and let a node with the newest log return late."""
+"""Test rolling back the database, reviving a replaced server, and the late return of a node with the newest log."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
-# The tests run the rounds themselves.
+# The tests trigger maintenance runs themselves.
 SETTINGS = CALM | {"cluster_heartbeat_s": 0.5, "web_public_url": "https://drive.example.org"}
 BEHIND = "database_behind"
 ABANDONED = "timeline_abandoned"
@@ -34,7 +34,10 @@ ABANDONED = "timeline_abandoned"
 
 @pytest.fixture
 def start(make_cluster, request):
-    """Return a function that starts a cluster with a first file and a backup, and returns it with a snapshot maker."""
+    """Yield a function that starts a cluster with one file and a backup.
+
+    The function returns the cluster, its user, and a function that takes a database snapshot.
+    """
     with ExitStack() as stack:
 
         def start_cluster(engine="sqlite", nodes=1, **settings):
@@ -90,7 +93,7 @@ def fingerprint(cluster):
 
 
 def offered_state(cluster):
-    """Return the time of the state that `--use-nodes` would restore, once the server has found another timeline."""
+    """Wait until the server finds another timeline, and return the time that `--use-nodes` would restore."""
     cluster.wait(
         lambda: cluster.run_round("timelines") or cluster.rows("SELECT 1 FROM abandoned_timeline"),
         what="another timeline",
@@ -149,7 +152,7 @@ def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned
     paid_quota = alice.quota()
 
     boot_from(cluster, snapshot)
-    with refused("UNAUTHENTICATED"):  # The session may have been ended since.
+    with refused("UNAUTHENTICATED"):  # the user may have signed out since the snapshot
         alice.names()
     assert not cluster.rows("SELECT 1 FROM link")
     assert not cluster.rows("SELECT 1 FROM admin_key WHERE revoked_at IS NULL")
@@ -372,7 +375,7 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     admin(cluster, "backups", "--now")
     (code,) = add_vouchers(cluster, 1)
     alice.upload("under 0.6.0", b"old")
-    # `upgrade` leaves this file in the gateway's working folder.
+    # `upgrade` leaves this file in the gateway's working directory.
     way_back = cluster.logs / "before-upgrade" / "0021_lasting.backup"
     way_back.parent.mkdir()
     admin(cluster, "backup", way_back)
@@ -449,7 +452,7 @@ def test_restore_applies_later_revocations_and_payments_although_newest_backup_i
     flip_last_bit(max(stored(cluster, BACKUPS).values()))
 
     recover(cluster, earlier)
-    # Visitors can already download, so the link can't wait for the nodes to reconnect.
+    # Public downloads already work, so the link must be disabled without waiting for the nodes to reconnect.
     assert not cluster.rows("SELECT 1 FROM link")
     alice = cluster.login(alice.email)
     cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")

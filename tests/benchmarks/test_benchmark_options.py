@@ -1,4 +1,4 @@
-"""A benchmark takes many minutes, so it refuses at once the options that it could not follow."""
+"""A benchmark takes many minutes, so it must reject unusable options immediately."""
 
 from __future__ import annotations
 

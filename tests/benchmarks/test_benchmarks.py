@@ -15,7 +15,7 @@ from support.installed import NEWER_RCLONE, installed
 
 pytestmark = pytest.mark.slow
 
-# These have tests of their own. That of "start" is in tests/executable, because it needs the executable.
+# These benchmarks have their own tests. The test for "start" is in tests/executable because it needs the executable.
 TESTED_APART = {MAIN_TABLE, "crowd", "dav", "start"}
 WITH_BROWSER = {"web", "photos"}
 WITHOUT_ROOT = {"idle", "web", "export", "photos", "scale", "calls", "large", "statements", "month", "restore"}

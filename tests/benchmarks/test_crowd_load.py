@@ -1,4 +1,4 @@
-"""The crowd's load counts alike for every release, and stops when it is told to."""
+"""Test that the crowd benchmark counts requests the same way for every release, and stops when interrupted."""
 
 from __future__ import annotations
 

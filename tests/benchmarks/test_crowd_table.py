@@ -1,4 +1,4 @@
-"""The crowd's tables claim only what an evening has shown."""
+"""Test that the crowd benchmark's tables only make claims that the simulated evening supports."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SERVERS = "| customers | cores | memory |"
 
 
 def printed(ours: dict[str, float], baseline_failures: int = 0, gateways: int = 1) -> str:
-    """Return the tables of an evening of 1,000 accounts, in which the baseline's gateway needed half a core."""
+    """Return the tables for an evening with 1,000 accounts, where the baseline gateway used half a core."""
     results = Results()
     for row, value in (EVENING | ours).items():
         results.note(row, OURS, value)

@@ -1,4 +1,4 @@
-"""The chunk store in a bucket: its server's faults, its counts, and who owns a prefix."""
+"""Test the bucket chunk store: object store failures, usage counts and prefix ownership."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-# The S3 server needs seconds to start.
+# The S3 server takes several seconds to start.
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy]
 
 NO_RETRY = 1e-6
@@ -40,7 +40,7 @@ def url(s3: S3Server) -> str:
 
 @pytest.fixture
 def start(s3: S3Server, url: str, tmp_path: Path) -> Iterator[Any]:
-    """A function that opens a store as a starting node does."""
+    """Return a function that opens a store the way a node does at startup."""
     with asyncio.Runner() as runner:
 
         def start(
@@ -230,7 +230,7 @@ def test_bad_settings_are_refused_without_a_request(s3: S3Server, start: Any, mo
         for scheme in ("gs", "az"):
             with pytest.raises(errors.StoreUnusable, match="malformed"):
                 start(url=f"{scheme}://drive/a")
-        monkeypatch.setitem(sys.modules, "obstore.store", None)  # without credentials it must never run
+        monkeypatch.setitem(sys.modules, "obstore.store", None)  # must never be used without credentials
         for key, value in [("secret", ""), ("key_id", ""), ("key_id", "a\nb"), ("region", "a b"), ("endpoint", HOST)]:
             with pytest.raises(errors.StoreUnusable, match=key):
                 start(**{key: value})

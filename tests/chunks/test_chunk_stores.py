@@ -1,4 +1,4 @@
-"""The rules that every kind of chunk store must follow, tested on each of them."""
+"""Test the contract that all chunk stores share, against each implementation."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ NOT_IDS = [
 
 
 def no_trouble(store: str, chunk_id: str, error: object) -> None:
-    """Ignore errors of single stores, which these tests do not check."""
+    """Ignore errors from individual stores; these tests don't check them."""
 
 
 async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contextlib.AsyncExitStack) -> ChunkStore:
@@ -77,7 +77,7 @@ async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contex
     return remote
 
 
-# The S3 server needs seconds to start.
+# The S3 server takes several seconds to start.
 BUCKET = pytest.param("bucket", marks=pytest.mark.lengthy)
 
 
@@ -207,7 +207,7 @@ def test_a_deleted_chunk_can_be_put_again(store: Any) -> None:
 @pytest.mark.lengthy
 def test_pages_hold_every_id_once_and_in_order(store: Any, limit: int) -> None:
     ids = {chunk.chunk_id for chunk in [random_chunk(10) for _ in range(20)]}
-    ids |= {f"ab{number:030x}" for number in range(5)}  # these share a folder on disk, since their ids begin alike
+    ids |= {f"ab{number:030x}" for number in range(5)}  # same prefix, so these share a folder on disk
     for chunk_id in ids:
         store.put(chunk_of(b"x", chunk_id))
     seen: list[str] = []

@@ -1,4 +1,6 @@
-"""Direct I/O, also where a file system accepts the flag O_DIRECT and then refuses it, as CIFS did before Linux 6.10."""
+"""Test direct I/O, including file systems that accept O_DIRECT but then reject the I/O, as CIFS did before
+Linux 6.10.
+"""
 
 from __future__ import annotations
 
@@ -22,14 +24,14 @@ DATA = os.urandom(DIRECT_FROM + 5)
 
 
 def refuse_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
-    """Replace the system calls, and return a list that gets the size of each flushed file."""
+    """Make direct I/O fail with errno `code`, and return a list that collects the size of each flushed file."""
     flags: dict[int, int] = {}
     flushed: list[int] = []
     real_writev = os.writev
 
     def writev(descriptor: int, pieces: Any) -> int:
         if flags.get(descriptor):
-            os.write(descriptor, bytes(len(DATA) + BLOCK))  # what a failed write leaves is unknown
+            os.write(descriptor, bytes(len(DATA) + BLOCK))  # a failed write can leave anything behind
             raise OSError(code, os.strerror(code))
         return real_writev(descriptor, pieces)
 

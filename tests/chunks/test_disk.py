@@ -1,4 +1,4 @@
-"""A node's storage folder when things go wrong: damaged files, a full or failing disk, foreign folders, restarts."""
+"""Test a node's storage folder under failure: damaged files, a full or failing disk, foreign folders and restarts."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.on_disk]
 
 
 class MoodyDisk(Os):
-    """A disk whose steps fail with a given errno, and whose free space can be set."""
+    """A disk with configurable free space, whose operations can be made to fail with a given errno."""
 
     def __init__(self) -> None:
         self.failing: dict[str, int] = {}
@@ -271,7 +271,7 @@ def reason(store: Any) -> str:
 
 
 def wait_for_reason(store: Any, wanted: str) -> None:
-    """Wait until the store reports this reason. It tests in the background whether it can write again."""
+    """Wait for the store to report this read-only reason. It retests writing in the background."""
     wait_until(lambda: reason(store) == wanted, wanted, describe=lambda: reason(store))
 
 

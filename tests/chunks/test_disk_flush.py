@@ -1,4 +1,4 @@
-"""Chunks that a node has confirmed survive a power cut, tested on a disk that forgets unflushed data."""
+"""Test that acknowledged chunks survive a power cut, using a disk that loses unflushed data."""
 
 from __future__ import annotations
 
@@ -27,14 +27,13 @@ NEEDED = ("write", "fdatasync", "rename", "fsync_folder")
 
 
 class PowerGone(BaseException):
-    """Simulates a power cut. It is a BaseException, so that no clean-up for disk errors runs."""
+    """A simulated power cut. It derives from BaseException so that the clean-up code for disk errors doesn't run."""
 
 
 class ForgetfulDisk(Os):
-    """A disk that records each step of a write, and can undo everything that was not flushed.
+    """A disk that records each step of a write and can undo everything that wasn't flushed.
 
-    `without` names a step to leave out, as if the code forgot it. `cut_after` names the step after which the power
-    fails.
+    `without` is a step to skip, as if the code had omitted it. `cut_after` is the step after which the power fails.
     """
 
     def __init__(self) -> None:
@@ -92,7 +91,7 @@ class ForgetfulDisk(Os):
                 self._done("fsync_folder")
 
     def cut_power(self, *, names_survive: bool) -> None:
-        """Drop unflushed bytes. `names_survive` says whether unflushed renames reached the disk."""
+        """Discard unflushed data. Unflushed renames are undone too, unless `names_survive` is true."""
         for path in self._dirty_files:
             if path.exists():
                 path.write_bytes(bytes(path.stat().st_size))
@@ -123,7 +122,7 @@ def reopen(store: DiskStore) -> DiskStore:
 
 
 def survives(store: DiskStore, disk: ForgetfulDisk, *, names_survive: bool) -> bool:
-    """Return whether a chunk that the store has confirmed is intact after a power cut."""
+    """Store a chunk, cut the power, and return whether the chunk is still intact."""
     chunk = random_chunk(10_000)
     try:
         asyncio.run(store.put(chunk))
@@ -257,12 +256,12 @@ def test_a_shared_flush_that_fails_confirms_and_keeps_nothing(tmp_path: Path) ->
 
 
 def pairwise_of(ends: Sequence[int], begins: Sequence[int]) -> Sequence[tuple[int, int]]:
-    """Pair the end of each step with the beginning of the next step."""
+    """Pair the end of each step with the start of the next."""
     return list(zip(ends[:-1], begins[1:], strict=True))
 
 
 def test_the_flushes_of_chunks_that_come_together_do_not_wait_for_each_other(tmp_path: Path) -> None:
-    """Each flush waits until FLUSHES of them run at once, which flushes in turn would never do."""
+    """Each flush blocks until `FLUSHES` flushes are running concurrently, so sequential flushes would time out."""
     meeting = threading.Barrier(FLUSHES, timeout=20)
 
     class Meeting(Os):
@@ -300,5 +299,5 @@ def test_one_flush_that_fails_costs_its_own_chunks_only(tmp_path: Path) -> None:
 def test_the_identity_of_a_new_folder_is_flushed_before_it_is_used(tmp_path: Path) -> None:
     disk = ForgetfulDisk()
     DiskStore.open(tmp_path / "node", "node1", capacity_bytes=GIB, disk=disk).close()
-    # These steps flush the folder's own name, the identity file, and the folders for chunks.
+    # These steps flush the new folder's directory entry, the identity file and the chunk subfolders.
     assert disk.steps == ["fsync_folder", *STEPS, "fsync_folder"]

@@ -1,4 +1,7 @@
-"""On macOS only F_FULLFSYNC reaches the medium. These tests give Linux that call, and note what asks for it."""
+"""Test flushing on macOS, where only F_FULLFSYNC gets data onto the physical medium.
+
+These tests simulate F_FULLFSYNC on Linux and record which files it's called for.
+"""
 
 import errno
 import fcntl
@@ -72,4 +75,4 @@ def test_sqlite_flushes_its_commits_to_the_medium(tmp_path):
 
 def test_no_other_module_flushes_in_a_way_of_its_own():
     callers = {path.name for path in SOURCE.rglob("*.py") if re.search(rb"os\.f(data)?sync\(", path.read_bytes())}
-    assert callers == {"flushing.py", "shared_flush.py"}  # the second only after a call that Linux alone has
+    assert callers == {"flushing.py", "shared_flush.py"}  # the latter only after a Linux-only call

@@ -1,4 +1,4 @@
-"""A node reads a subfolder once for all its pages, and never reports an outdated list."""
+"""Test that a node scans each subfolder only once while paging, and never returns a stale listing."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_subfolder_is_read_once_for_all_its_pages(store: DiskStore, monkeypatc
     monkeypatch.setattr(os, "scandir", counting)
     listed = page(store, "")
     while len(listed) < len(IDS):
-        assert page(store, LAST_ID, 1) == []  # probes go on meanwhile
+        assert page(store, LAST_ID, 1) == []  # probes continue between pages
         listed += page(store, listed[-1])
     assert listed == IDS
     assert read.count("00") == 1

@@ -1,4 +1,4 @@
-"""A node on an object store, as a real process in a cluster."""
+"""Test a node backed by an object store, running as a real process in a cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A disk damages a chunk, with the production defaults."""
+"""Scenario: a disk corrupts a chunk, with production defaults."""
 
 import grpc
 import pytest
@@ -19,7 +19,7 @@ def test_a_file_is_read_whole_although_one_copy_of_each_chunk_is_damaged(product
         stored = path.read_bytes()
         path.write_bytes(stored[:-1] + bytes([stored[-1] ^ 1]))
 
-    # The gateway picks a copy by chance. Without the good copy, it must meet the damaged one.
+    # The gateway picks a replica at random, so kill the good replica's node to force it to read the damaged one.
     _damaged, good = production.holders(chunk_ids[0])
     production.kill(good)
     with pytest.raises(grpc.RpcError):

@@ -1,4 +1,4 @@
-"""Small puts to one node are sent in batches, and each put gets its own result."""
+"""Test that small puts to a node are batched, and that each put gets its own result."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.quick
 
 
 class Node:
-    """A node that records the batches it gets. Messages that begin with "full" fail."""
+    """A fake node that records the batches it receives. Messages that start with "full" fail."""
 
     def __init__(self) -> None:
         self.batches: list[list[bytes]] = []

@@ -1,4 +1,4 @@
-"""A chunk store that keeps copies in several other stores, while some of these fail."""
+"""Test the replicated chunk store when some of its underlying stores fail."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ pytestmark = pytest.mark.quick
 
 
 class FailingStore(MemoryStore):
-    """A store in which every operation fails with this error."""
+    """A store whose operations all fail with the given error."""
 
     def __init__(self, name: str, error: CloudError) -> None:
         super().__init__(name)
@@ -54,7 +54,7 @@ class FailingStore(MemoryStore):
 
 
 class SlowStore(MemoryStore):
-    """A store whose puts wait for `release`. It counts them, and records whether they were cancelled."""
+    """A store whose puts block until `release` is set. It counts the puts and records cancellation."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
@@ -67,7 +67,7 @@ class SlowStore(MemoryStore):
         try:
             await self.release.wait()
         except asyncio.CancelledError:
-            await asyncio.sleep(0)  # stands for a clean-up that takes a moment
+            await asyncio.sleep(0)  # simulates clean-up that takes a moment
             self.cancelled = True
             raise
         return await super().put(chunk)
@@ -195,7 +195,7 @@ def test_a_hung_node_costs_its_deadline_and_no_more(troubles: Troubles) -> None:
         finally:
             await hung.close()
 
-    with socket.create_server(("127.0.0.1", 0)) as silent:  # accepts connections, but never answers
+    with socket.create_server(("127.0.0.1", 0)) as silent:  # accepts connections but never responds
         began = time.monotonic()
         holders = asyncio.run(main(silent.getsockname()[1]))
         took_s = time.monotonic() - began

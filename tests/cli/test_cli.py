@@ -40,7 +40,7 @@ sys.meta_path.insert(0, Interrupts)
 
 @pytest.fixture
 def idle(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """Return a cluster of which no process runs yet."""
+    """Return a cluster with no processes started yet."""
     return make_cluster(nodes=0, start=False)
 
 
@@ -51,13 +51,13 @@ def taken_port() -> Iterator[int]:
 
 
 def gateway(cluster: Cluster, *words: str, **settings: object) -> subprocess.CompletedProcess[str]:
-    """Start a gateway that must refuse to start."""
+    """Run a gateway that is expected to fail at startup."""
     where = ["--data-dir", str(cluster.data), *([] if "--port" in words else ["--port", str(cluster.port)])]
     return cluster.run("gateway", *where, *words, timeout_s=60, **settings)
 
 
 def assert_refusal(ran: subprocess.CompletedProcess[str], exit_code: int, *words: str) -> None:
-    """Check that stderr ends with one line for the error and one for the hint, and check the exit code."""
+    """Check the exit code, and that stderr ends with an error line followed by a hint line."""
     assert ran.returncode == exit_code, ran.stderr
     assert "Traceback" not in ran.stderr
     wrong, hint = ran.stderr.strip().splitlines()[-2:]
@@ -191,7 +191,7 @@ def test_a_config_file_that_is_not_there_or_no_toml_is_wrong(idle: Cluster) -> N
         assert "Traceback" not in ran.stderr
 
 
-# Refused starts
+# Startup failures
 
 
 def test_a_port_in_use_is_a_clear_refusal_of_a_gateway(idle: Cluster, taken_port: int) -> None:
@@ -313,7 +313,6 @@ def test_a_node_that_comes_first_makes_the_data_folder_for_its_owner_only(idle: 
 
 
 def test_what_the_data_folder_holds_is_for_its_owner_only(idle: Cluster) -> None:
-    """Check the permissions of the data folder and of the secrets."""
     idle.data.rmdir()
     idle.start_gateway()
     assert idle.data.stat().st_mode & 0o077 == 0

@@ -1,4 +1,4 @@
-"""Test completion in real shells: type the start of a line, press Tab, and check the result."""
+"""Test tab completion in real shells: type part of a command, press Tab and check the result."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 SCRIPTS = {"bash": bash.script, "zsh": zsh.script, "fish": fish.script}
-# A shell function that replaces the program. It prints each argument of the completed line in <>.
+# A shell function that stands in for the program. It prints each argument of the completed command in angle brackets.
 SHOW = "cloudgrpc() { printf '<%s>' \"$@\"; echo ' shown'; }\n"
 PROMPT = "ready> "
-# The prompt as it is set. The quotes make it differ from PROMPT, so the echo of this command is not taken for a prompt.
+# The value assigned to PS1. The quotes make it differ from `PROMPT`, so the echoed command isn't mistaken for a prompt.
 SPELT = "re''ady> "
 INTERACTIVE = {
     "bash": ["--norc", "--noprofile", "-i"],
@@ -54,7 +54,7 @@ LINES = {
     "completion f": "fish",
     "gateway --data-dir fold": "folder",
 }
-# Nothing is completed where only a gateway knows the answer, or for options that are not meant for users.
+# Inputs with no completions, because only a gateway knows the values or the option isn't meant for users.
 NOTHING = ["node ", "shell ls ti", "gateway --exit-with-p", "gateway --port fo"]
 
 
@@ -66,7 +66,7 @@ def words() -> Word:
 
 @pytest.fixture
 def folder(tmp_path: Path, words: Word) -> Path:
-    """Create a folder with two names to complete, and the completion scripts beside it."""
+    """Create a folder with two entries to complete, and write the completion scripts next to it."""
     here = tmp_path / "here"
     (here / "folder").mkdir(parents=True)
     (here / "ticket.code").touch()
@@ -91,7 +91,7 @@ def terminal(request: pytest.FixtureRequest, folder: Path) -> Iterator[Terminal]
 
 
 def typed_and_entered(terminal: Terminal, keys: str) -> str:
-    """Type `cloudgrpc` and these keys, press Enter, and return the arguments that the shell passed, each in <>."""
+    """Run `cloudgrpc` followed by `keys`, and return the arguments the shell passed, each in angle brackets."""
     terminal.expect_exact(PROMPT)
     terminal.send(f"cloudgrpc {keys}\n")
     terminal.expect(r"(<[^\r\n]*>) shown")
@@ -103,7 +103,7 @@ def test_tab_goes_on_with_what_a_person_types(terminal: Terminal) -> None:
     assert typed_and_entered(terminal, "dem\t--sel\t") == "<demo-cluster><--self-test>"
     assert typed_and_entered(terminal, "admin user dis\tbob --y\t") == "<admin><user><disable><bob><--yes>"
     for typed, expected in LINES.items():
-        # bash keeps the / after a folder's name, and zsh removes it.
+        # bash keeps the trailing slash after a folder name, but zsh removes it.
         assert typed_and_entered(terminal, f"{typed}\t").replace("/>", ">").endswith(f"{expected}>"), typed
     for typed in NOTHING:
         assert typed_and_entered(terminal, f"{typed}\t") == "".join(f"<{word}>" for word in typed.split()), typed

@@ -1,4 +1,4 @@
-"""Test `cloudgrpc doctor` with working and broken servers: it must find each fault and change nothing."""
+"""Test `cloudgrpc doctor` on working and broken servers. It must find every problem without changing anything."""
 
 from __future__ import annotations
 
@@ -39,14 +39,14 @@ NOBODY = 65_534
 
 
 class Told:
-    """The result of one run."""
+    """The result of one `doctor` run."""
 
     def __init__(self, code: int, document: dict[str, Any]) -> None:
         self.code = code
         self.document = document
 
     def of(self, check: str, status: str) -> str:
-        """Return the texts and advice of one check's findings with this standing: "ok", "note" or "wrong"."""
+        """Return the messages and advice for a check's findings with this status: "ok", "note" or "wrong"."""
         found = [each for each in self.document["checks"] if (each["check"], each["standing"]) == (check, status)]
         return "\n".join(f"{each['words']}\n{each['to_do']}" for each in found)
 
@@ -118,7 +118,7 @@ def test_beside_a_cluster_that_runs_all_is_well_and_nothing_changes(
     looks: list[Told] = []
 
     def is_served() -> bool:
-        """Wait for this report. It comes a second after the nodes joined, when they have created all their files."""
+        """Check if the gateway accepts files. That's a second after the nodes join, once all their files exist."""
         looks.append(ask(gateway_port=cluster.port))
         return "and accepting files" in looks[-1].of("gateway", "ok")
 
@@ -227,7 +227,7 @@ def test_a_language_that_sorts_ids_in_its_own_way_is_wrong(
     postgres_database: Database, ask: Doctor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert "sorts IDs" not in ask(**postgres_database.environment).of("database", "wrong")
-    # The server may have no Danish, so the query sorts that way itself.
+    # The server may not have a Danish collation, so imitate its sort order in the query.
     as_in_danish = inspection.SORTS_IDS.replace("ORDER BY id)", "ORDER BY id = 'aa', id)")
     monkeypatch.setattr(inspection, "SORTS_IDS", as_in_danish)
     assert "sorts IDs" in ask(**postgres_database.environment).of("database", "wrong")
@@ -277,14 +277,14 @@ def test_campay_is_asked_for_a_token_and_for_nothing_else(ask: Doctor) -> None:
 
 def test_certificates_at_their_end_are_told(ask: Doctor, folder: Path) -> None:
     certs = folder / "certs"
-    long_ago = time.time() - 3640 * DAY_S  # an authority lives ten years, so this one expires within days
+    long_ago = time.time() - 3640 * DAY_S  # a CA is valid for ten years, so this one expires within days
     folder.mkdir(mode=0o700)
     authority = Authority.create(certs, 1, clock=lambda: long_ago)
     certify(authority, Credentials(certs, THE_GATEWAY), ["localhost"])
     told = ask()
     assert "certificate for gateway expired on" in told.of("certificates", "wrong")
     assert "Start the gateway" in told.of("certificates", "wrong")
-    assert "is valid until" in told.of("certificates", "wrong")  # the authority, which expires within days
+    assert "is valid until" in told.of("certificates", "wrong")  # the CA, which expires within days
     (certs / "gateway.key").chmod(0o644)
     assert "chmod 600" in ask().of("certificates", "wrong")
 
@@ -377,8 +377,8 @@ def test_a_clock_that_was_set_back_is_told(ask: Doctor, folder: Path) -> None:
 
 
 def test_a_check_that_hangs_or_fails_hides_no_other(ask: Doctor, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Connect to a server that accepts connections but never answers, as a broken load balancer does."""
-    monkeypatch.setattr(inspection, "CONNECT_S", 60)  # long, so that doctor's own timeout ends the check first
+    """Use a server that accepts connections but never responds, like a broken load balancer."""
+    monkeypatch.setattr(inspection, "CONNECT_S", 60)  # long enough that doctor's own timeout fires first
     monkeypatch.setattr(role, "PATIENCE_S", 4.0)
     ended: list[int] = []
     monkeypatch.setattr(os, "_exit", ended.append)

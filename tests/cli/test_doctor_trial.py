@@ -1,4 +1,4 @@
-"""Test `doctor --trial` at a terminal, with a real cluster and imitations of Campay, mail and SMS."""
+"""Test `doctor --trial` in a terminal, with a real cluster and fake Campay, email and SMS services."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ LOOK_AGAIN = "Press Enter to check again"
 
 
 class Operator:
-    """Runs the trial at a terminal, and answers its questions."""
+    """Plays the admin: runs the smoke test in a terminal and answers its questions."""
 
     def __init__(self, cluster: Cluster, folder: Path, *words: str, ca_file: str = "", **settings: object) -> None:
         self.folder = folder
@@ -61,7 +61,7 @@ class Operator:
         os.close(other_end)
 
     def expect(self, words: str) -> None:
-        """Read up to these words. Meanwhile, go on waiting whenever the trial offers to."""
+        """Read output until `words` appears, pressing Enter whenever the smoke test offers to check again."""
         while words not in self.shown[self._read_up_to :]:
             if LOOK_AGAIN in self.shown[self._read_up_to :]:
                 self._read_up_to = self.shown.rindex(LOOK_AGAIN) + 1
@@ -85,7 +85,7 @@ class Operator:
         self.answer(f"Charge 10 XAF to +{number}?", consent)
 
     def end(self) -> tuple[int, dict[str, Any]]:
-        """Wait for the end, and return the exit code and the report's steps."""
+        """Wait for the process to exit, and return its exit code and the steps from the report."""
         while self._read():
             pass
         exit_code = self.process.wait(PATIENCE_S)
@@ -102,7 +102,7 @@ class Operator:
 
     def _read(self) -> bool:
         assert select.select([self._terminal], [], [], PATIENCE_S)[0], self.shown
-        # Linux reports the end of a terminal as an error.
+        # On Linux, reading from a closed terminal raises an error instead of returning EOF.
         with suppress(OSError):
             self.shown += os.read(self._terminal, 1 << 16).decode(errors="replace")
             return True
@@ -139,7 +139,7 @@ def mail_server(tmp_path: Path) -> Iterator[smtp.MailServer]:
 
 @pytest.fixture
 def sms(httpserver: HTTPServer) -> dict[str, str]:
-    """Return the settings of an SMS service whose answer quotes the number and the key, also as names of fields."""
+    """Return settings for an SMS service that echoes the phone number and key, even in field names."""
     recipient = {"statusCode": 101, "number": int(PAYS_AT_ONCE), PAYS_AT_ONCE: "sent", "Ngono": SMS_KEY}
     httpserver.expect_request("/sms").respond_with_json({"SMSMessageData": {"Recipients": [recipient]}})
     return {"sms_url": httpserver.url_for("/sms"), "sms_body": f"key={SMS_KEY}&to={{phone}}&text={{text}}"}
@@ -212,7 +212,7 @@ def test_a_whole_trial_makes_one_ordinary_sale_and_reports_no_secret_or_personal
     secrets = [smtp.USER, smtp.PASSWORD, SMS_KEY, code, key, user.token]
     report = operator.report_text().lower()
     assert [text for text in [*personal, *of_campay, *of_sale, *secrets] if text.lower() in report] == []
-    # Any token, ID or phone number has a long run of digits, or of digits and letters.
+    # Any token, ID or phone number contains a long run of digits or a mix of digits and letters.
     assert re.findall(r"[0-9]{6}|[a-z][0-9]|[0-9][a-z]|@|://", report) == []
 
 
@@ -283,7 +283,7 @@ def test_a_mistyped_account_is_not_created_and_the_printed_command_copies_the_re
     user.upload("broken.jpg", media_files.jpeg()[:40])
     operator.type("\n")
     operator.expect("the right way up?")
-    # The decoder gives up only some time after the upload. This sets its result without waiting for it.
+    # The decoder takes a while to fail after the upload, so set the result directly instead of waiting.
     broken = "SELECT version_id FROM entry WHERE name = 'broken.jpg'"
     drive.change(f"UPDATE media SET state = 'failed' WHERE version_id IN ({broken})")
     operator.type("y\n")

@@ -1,4 +1,4 @@
-"""Test the allow-list that keeps secrets and personal data out of the report of `doctor --trial`."""
+"""Test the allow-list that keeps secrets and personal data out of the `doctor --trial` report."""
 
 import json
 

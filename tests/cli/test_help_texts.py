@@ -1,4 +1,4 @@
-"""Test that the overviews in --help, which are written by hand, agree with the parsers."""
+"""Test that the handwritten overviews in --help match the parsers."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Test which packages each command imports and how much CPU time its start takes.
+"""Test which packages each command imports and how much CPU time it takes to start.
 
-Times are compared with the CPU time of `import grpc` at the same moment, so a slow or busy machine hardly matters.
+Times are relative to the CPU time of `import grpc` in the same run, so a slow or busy machine makes little difference.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ pytestmark = pytest.mark.slow
 
 PROBE = ROOT / "tests" / "cli" / "imports_probe"
 TRIES = 3
-BARE: list[Told] = []  # measurements of `import grpc`: the fastest is used, and a retry measures again
-NO_PACKAGES = ("_cython_", "_sysconfigdata_")  # ignored: modules that depend on how packages and Python were compiled
+BARE: list[Told] = []  # `import grpc` runs: the fastest is used, but each retry measures again
+NO_PACKAGES = ("_cython_", "_sysconfigdata_")  # depend on how Python and packages were compiled
 SPEAKS = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 SEALS = {"_cffi_backend", "_openssl", "cryptography"}
 SERVES = {"prometheus_client", "uvloop", "xxhash"}
@@ -43,7 +43,7 @@ PROMPT = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "ri
 
 @dataclass(frozen=True)
 class Told:
-    """What a process reported when it ended."""
+    """The report that a process wrote at exit."""
 
     words: str
     packages: frozenset[str]
@@ -51,7 +51,7 @@ class Told:
 
 
 class Start:
-    """Runs commands, and reads which packages they imported and how much CPU time they took."""
+    """Runs commands and collects the packages they imported and the CPU time they used."""
 
     def __init__(self, cluster: Cluster, folder: Path) -> None:
         self.cluster = cluster
@@ -62,13 +62,13 @@ class Start:
         self.person.environment |= {
             "IMPORTS_TOLD": str(self.told),
             "PYTHONPATH": os.pathsep.join([str(PROBE), str(ROOT)]),
-            "CLOUDGRPC_WEB_PORT": "0",  # the shared cluster has its port
-            "NO_COLOR": "1",  # otherwise colour codes would follow the prompt that a test waits for
+            "CLOUDGRPC_WEB_PORT": "0",  # the shared cluster is already using the port
+            "NO_COLOR": "1",  # otherwise colour codes follow the prompt that a test waits for
         }
         self.environment = self.person.environment
 
     def run(self, *words: str, exit_code: int = Exit.OK) -> None:
-        """Run Python with these arguments until it ends."""
+        """Run Python with these arguments and check its exit code."""
         ran = subprocess.run(
             [sys.executable, *words],
             cwd=self.folder,
@@ -85,7 +85,7 @@ class Start:
         self.run("-m", "cloudgrpc", *words)
 
     def until(self, said: str, *words: str) -> None:
-        """Run a command until it prints `said`, then stop it as an operator would."""
+        """Run a command until it prints `said`, then stop it with SIGINT as an admin would."""
         with subprocess.Popen(
             [sys.executable, "-m", "cloudgrpc", *words],
             cwd=self.folder,
@@ -105,7 +105,7 @@ class Start:
                 process.kill()
 
     def told_of(self, words: str) -> Told:
-        """Return and delete the report of the process that ran with these words."""
+        """Return and delete the report of the process whose command line contains `words`."""
         for path in self.told.glob("*.json"):
             one = json.loads(path.read_text(encoding="utf-8"))
             line = " ".join(one["words"])
@@ -188,7 +188,7 @@ def node(start: Start) -> None:
 
 
 def demo_cluster(start: Start) -> None:
-    # `free_ports(3)` because HTTP and the sandbox use the next two ports.
+    # Reserve three ports, because HTTP and the sandbox use the two after the gateway's.
     ports = ["--gateway-port", str(free_ports(3)), "--node-port", str(free_port())]
     data = ["--data-dir", str(start.folder / f"demo{free_port()}")]
     start.until("Press Ctrl-C to stop", "demo-cluster", "--nodes", "1", *ports, *data)
@@ -203,22 +203,22 @@ def secrets(start: Start) -> None:
     start.role("secrets", "--data-dir", str(start.cluster.data), "list")
 
 
-# For each command: the function that starts it, words of its command line, the packages that it may import, and its
-# maximum CPU time as a multiple of `import grpc`. The packages do not include Python's own, nor those that gRPC
+# For each command: the function that runs it, text that identifies its command line, the packages it may import, and
+# its maximum CPU time as a multiple of `import grpc`. The packages exclude the standard library and anything gRPC
 # imports. The maximum is about twice the usual time.
 ROLES: list[tuple[Callable[[Start], None], str, set[str], float]] = [
     (help_, "--help", set(), 1.5),
     (version_flag, "--version", set(), 1.5),
-    # It reports the versions of OpenSSL, SQLite and the schema.
+    # This command reports the OpenSSL, SQLite and schema versions.
     (version, "version", {"msgspec", "peewee", "psycopg2"} | SEALS, 5),
-    (completion, "completion", SPEAKS | {"blake3"}, 6),  # it needs all commands of the shell
+    (completion, "completion", SPEAKS | {"blake3"}, 6),  # needs all the shell's commands
     (man, "man", SPEAKS | {"blake3"}, 6),
     (shell_command, "ls", SPEAKS, 4),
     (shell_prompt, "shell", SPEAKS | PROMPT, 10),
     (pay, "tiers", SPEAKS | {"rich"}, 4),
     (admin_status, "--status", SPEAKS, 4),
     (admin_dashboard, "admin", SPEAKS | {"platformdirs", "rich", "textual"}, 10),
-    # Babel reads the translations of the note for heirs.
+    # Babel loads the translations of the note for heirs.
     (node, "node", SPEAKS | SERVES | {"babel"}, 7),
     (gateway, "gateway", SPEAKS | SERVES | SEALS | KEEPS | ZSTD | {"blake3", "fido2", "pyotp"}, 22),
     (demo_cluster, "demo-cluster", SPEAKS, 4),

@@ -1,4 +1,4 @@
-"""Test that `setup`, `upgrade` and `doctor` mark every text for translation, and speak the operator's language."""
+"""Test that `setup`, `upgrade` and `doctor` mark all their text for translation and use the admin's language."""
 
 from __future__ import annotations
 
@@ -44,29 +44,29 @@ TRANSLATED_FILES = sorted(
     ]
 )
 
-# The service of a node has no reader at a terminal. It reports to the gateway, and to its log.
+# The node service doesn't run in a terminal. It only reports to the gateway and its log.
 TRANSLATED_FILES.remove(PACKAGE / "setup/node_service.py")
 
-# Two words in a row, or a word beside a placeholder, are meant for a person.
+# Matches human-readable text: two words in a row, or a word next to a placeholder.
 PROSE = re.compile(r"(?<![-\w])[A-Za-z][a-z]+,? [a-z]{2,}\b|^[A-Za-z][a-z]+ \{\}|\{\} [a-z]{2,}$")
 
-# Commands, and the lines of files that programs read, are the same in all languages.
+# Commands and lines in machine-readable files are the same in every language.
 FOR_PROGRAMS = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit\]|\[Service\])")
 UNTRANSLATED = {
-    # These are the names of checks, whose labels are translated.
+    # Check names. Their labels are translated instead.
     *findings.LABELS,
-    # This is what `setup node` awaits in the output of a node.
+    # The text that `setup node` waits for in a node's output.
     "joined the gateway",
-    # This tells the disks of ZFS apart.
+    # An identifier that distinguishes ZFS disks.
     "pool {}",
-    # These are options of Caddy.
+    # Caddy options.
     *proxy.OPTIONS,
     *proxy.OPTIONS.values(),
     "port {}",
     "uri {}",
-    # This is a command.
+    # A command.
     "setup node",
-    # These are the name of a temporary account, and an SMS that has both languages.
+    # The name of a temporary account, and a bilingual SMS.
     "Server check",
     "Your server can send SMS. Votre service a réussi à envoyer un SMS.",
 }
@@ -83,12 +83,12 @@ def is_translated(node: ast.AST) -> bool:
 
 
 def unmarked_texts(node: ast.AST) -> Iterator[str]:
-    """Yield the strings outside `tr` and docstrings, with {} for each placeholder."""
+    """Yield the strings that aren't docstrings or marked with `tr`, with {} for each placeholder."""
     is_docstring = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
     if is_docstring or (isinstance(node, ast.keyword) and node.arg == "context"):
         return
     if isinstance(node, ast.Call) and is_translated(node):
-        # Only a literal reaches the catalogue. An f-string does not, and neither does a fact.
+        # Only string literals are extracted to the catalogue; f-strings and placeholder values aren't.
         for part in [*node.args, *node.keywords]:
             if not isinstance(part, ast.Constant):
                 yield from unmarked_texts(part)
@@ -110,7 +110,7 @@ def translations_at_import(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def texts_of(code: str) -> Iterator[tuple[str, str]]:
-    """Yield the English and the translation of each translated message of the commands."""
+    """Yield (English, translation) pairs for every translated message in these commands."""
     for path in TRANSLATED_FILES:
         for node in ast.walk(parsed(path)):
             if isinstance(node, ast.Call) and is_translated(node) and isinstance(node.args[0], ast.Constant):
@@ -150,7 +150,7 @@ def test_a_translation_names_the_same_options_as_its_english(code: str) -> None:
 @pytest.mark.parametrize("code", languages.available())
 @pytest.mark.parametrize("command", sorted(language.TRANSLATED_ROLES))
 def test_the_help_can_be_shown_in_every_language(command: str, code: str, capsys: pytest.CaptureFixture[str]) -> None:
-    # A single percent sign in a translation would make argparse fail.
+    # An unescaped percent sign in a translation would make argparse fail.
     with pytest.raises(SystemExit, match="0"):
         cli.run([command, "--language", code, "--help"])
     assert "--language" in capsys.readouterr().out
@@ -279,7 +279,7 @@ def test_doctor_advises_in_french_and_its_json_keeps_the_keys_and_statuses(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    # These checks open no port, and their results do not depend on the machine.
+    # These checks don't open any ports, and their results don't depend on the machine.
     monkeypatch.setattr(role, "CHECKS", {name: role.CHECKS[name] for name in ("database", "secrets", "mail")})
 
     def doctor(*words: str) -> str:
@@ -299,7 +299,7 @@ def test_doctor_advises_in_french_and_its_json_keeps_the_keys_and_statuses(
 
 @pytest.fixture
 def program(tmp_path: Path) -> Path:
-    """Return a folder that only its owner can enter, with a copy of the program."""
+    """Return a folder that contains a copy of the program and is accessible only to its owner."""
     shutil.copytree(PACKAGE, tmp_path / "cloudgrpc", ignore=shutil.ignore_patterns("web"))
     tmp_path.chmod(0o700)
     return tmp_path

@@ -1,4 +1,4 @@
-"""The manual page is complete, and every formatter accepts it."""
+"""Test that the man page is complete and that every formatter accepts it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def page(words: Word) -> str:
 
 
 def as_read(page: str) -> str:
-    """Return the page's text without font commands, and with its escapes replaced by their characters."""
+    """Return the page as plain text, with font commands removed and escapes decoded."""
     for sign, told in roff.SIGNS.items():
         page = page.replace(told, sign)
     return re.sub(r"\\f[BIR]", "", page)
@@ -38,7 +38,7 @@ def as_read(page: str) -> str:
 def test_it_tells_every_role_subcommand_and_option(words: Word, page: str) -> None:
     told = as_read(page)
     for word in words.all():
-        # The subcommands of `pay` appear only once, under `cloudgrpc pay`, although the shell has them, too.
+        # The `pay` subcommands are only listed under `cloudgrpc pay`, although the shell has them too.
         if word.path and word.path[:2] != ("shell", "pay"):
             typed = word.path[1:] if word.path[0] == "shell" and word.path[1:] else ("cloudgrpc", *word.path)
             assert " ".join(typed) in told

@@ -1,4 +1,4 @@
-"""The build and `doctor` notice when the system has mended a library of which the executable has a copy."""
+"""Test that the build and `doctor` notice when the system has patched a library that the executable bundles."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Commands tell a script what happened by their exit codes, with the production defaults."""
+"""Scenario: commands report their outcome to scripts through exit codes, with production defaults."""
 
 import pytest
 

@@ -1,4 +1,6 @@
-"""Test what only the packaged executable does: delete folders of killed processes, and handle Ctrl-C once."""
+"""Test behaviour specific to the packaged executable: cleaning up after killed processes, and handling Ctrl-C only
+once.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 AN_HOUR_S = 3600
-# Code that behaves like the packaged program, started by its loader. This test process takes the loader's place.
+# A script that behaves like the packaged program after its loader has started it. The test process acts as the loader.
 HELD = """
 import sys
 sys.frozen, sys._MEIPASS = True, sys.argv[1]
@@ -34,7 +36,7 @@ input()
 
 
 def unpacked(parent: Path, loader: int, *, age_s: float = 0, runs: bool = True, name: str = "abcDEF") -> Path:
-    """Create a folder like the one that the loader unpacks. `runs`: the program itself has started in it."""
+    """Create a folder like the one the loader unpacks. `runs` means the program has already started in it."""
     folder = parent / f"_MEI{loader:08x}{name}"
     folder.mkdir(mode=0o700)
     (folder / MARK).touch()
@@ -48,7 +50,7 @@ def unpacked(parent: Path, loader: int, *, age_s: float = 0, runs: bool = True, 
 
 @pytest.fixture
 def dead() -> int:
-    """Return the process ID of a process that has ended."""
+    """Return the ID of a process that has exited."""
     process = subprocess.Popen([sys.executable, "-c", ""])
     process.wait()
     return process.pid
@@ -127,7 +129,7 @@ def test_what_is_not_ours_is_never_touched(own: Path, dead: int, tmp_path: Path)
 
 
 def test_a_folder_in_use_is_locked_for_what_clears_up_tmp(tmp_path: Path) -> None:
-    """systemd-tmpfiles skips a folder that is locked with flock(2), and everything in it."""
+    """systemd-tmpfiles skips a folder and all its contents if the folder is locked with flock(2)."""
     folder = tmp_path / f"_MEI{os.getpid():08x}abcdef"
     folder.mkdir()
     command = [sys.executable, "-c", HELD, str(folder)]

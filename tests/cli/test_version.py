@@ -1,4 +1,4 @@
-"""Test `cloudgrpc version`: its report about the program and the database, and the licences of all packages."""
+"""Test `cloudgrpc version`: its report on the program and database, and the licences of all packages."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from support.servers.postgres import Database
 
 
-# The projects behind the shared libraries that packages contain.
+# The project that each shared library bundled in a package comes from.
 LIBRARIES = {
     **dict.fromkeys(["libgssapi_krb5", "libk5crypto", "libkrb5", "libkrb5support"], "krb5"),
     **dict.fromkeys(["libcrypto", "libssl"], "openssl"),
     **dict.fromkeys(["liblber", "libldap"], "openldap"),
-    # Pillow's own text contains their licences.
+    # Pillow's licence text includes the licences for these libraries.
     **dict.fromkeys(["libXau", "libavif", "libbrotlicommon", "libbrotlidec", "libfreetype", "libharfbuzz"], "pillow"),
     **dict.fromkeys(["libjpeg", "liblcms2", "liblzma", "libopenjp2", "libpng16", "libsharpyuv", "libtiff"], "pillow"),
     **dict.fromkeys(["libwebp", "libwebpdemux", "libwebpmux", "libxcb", "libzstd"], "pillow"),
@@ -53,7 +53,7 @@ def version(capsys: pytest.CaptureFixture[str], *words: str) -> str:
 
 
 def needed() -> set[str]:
-    """Return all packages that this program needs, with the dependencies of its dependencies."""
+    """Return all of the program's dependencies, including transitive ones."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     wanted, found = [Requirement(each) for each in project["dependencies"]], set()
     while wanted:

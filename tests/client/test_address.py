@@ -1,4 +1,4 @@
-"""Addresses of files and folders as people type them, and patterns that match names."""
+"""Test parsing of the file and folder paths that users type, and glob matching of names."""
 
 from __future__ import annotations
 

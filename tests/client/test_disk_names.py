@@ -1,4 +1,6 @@
-"""The disk decides which names a download can write: a stick with exFAT ignores case on Linux, too."""
+"""Test that the file system decides which names a download can write. For example, an exFAT USB stick is
+case-insensitive even on Linux.
+"""
 
 from __future__ import annotations
 

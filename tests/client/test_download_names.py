@@ -1,4 +1,4 @@
-"""A download is never written outside the chosen folder, whatever name the server sends."""
+"""Test that a download is never written outside the chosen folder, whatever name the server sends."""
 
 from __future__ import annotations
 

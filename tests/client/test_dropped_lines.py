@@ -1,4 +1,4 @@
-"""Shell and library wait for a line that has dropped, and continue."""
+"""Test that the shell and the library wait for a dropped connection to come back and then continue."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ WAITING, BACK = "Retrying", "Connection restored."
 
 @pytest.fixture
 def line(calm: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
-    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that all traffic passes the line
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that all traffic goes through `line`
     for name in ("XDG_CONFIG_HOME", "XDG_CACHE_HOME"):
         monkeypatch.setenv(name, str(tmp_path / name))
-    monkeypatch.setattr(retries, "RETRY_PAUSES_S", (0.0, 0.0))  # so that every outage outlasts them
+    monkeypatch.setattr(retries, "RETRY_PAUSES_S", (0.0, 0.0))  # so that every outage outlasts the retries
     with Line(int(calm.address.rpartition(":")[2])) as line:
         yield line
 
@@ -50,7 +50,7 @@ def key(user: User) -> str:
 @pytest.fixture
 def drive(line: Line, key: str) -> Iterator[Drive]:
     with Drive(line.address, key=key) as drive:
-        drive.storage()  # the gateway has answered once
+        drive.storage()  # so that the gateway has responded once
         yield drive
 
 

@@ -1,4 +1,4 @@
-"""Test downloads and uploads with a faulty gateway: no partial result remains, and lost connections are retried."""
+"""Test transfers with a faulty gateway: no partial results are left behind, and lost connections are retried."""
 
 from __future__ import annotations
 
@@ -353,7 +353,7 @@ def test_a_slow_line_has_the_time_to_bring_what_goes_side_by_side(
 def test_of_files_that_are_not_small_no_more_are_under_way_than_a_gateway_takes_of_one_account(
     fake: FakeGateway, session: Session, output: Path
 ) -> None:
-    """The gateway accepts only a few chunks of one account at once, and refuses those that wait too long."""
+    """The gateway accepts only a few concurrent chunks per account, and rejects any that wait too long."""
     for number in range(12):
         (output / f"photo {number}").write_bytes(DATA[: SMALL_FILE_BYTES + 1])
     under_way, maximum, changed = 0, 0, threading.Condition()
@@ -365,7 +365,7 @@ def test_of_files_that_are_not_small_no_more_are_under_way_than_a_gateway_takes_
             maximum = max(maximum, under_way)
             changed.notify_all()
             changed.wait_for(lambda: maximum > 1, 5)
-        time.sleep(0.05)  # enough time for further uploads to begin, if the limit did not work
+        time.sleep(0.05)  # lets more uploads start if the limit doesn't work
         with changed:
             under_way -= 1
 
@@ -427,7 +427,7 @@ def test_only_the_files_that_found_no_nodes_are_sent_again(
     outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small)
     assert (outcome.files, [type(error) for error in outcome.failures]) == (99, [QuorumMissed])
     assert sorted(map(len, fake.batches))[-2:] == [36, 64]
-    assert sum(map(len, fake.batches)) == 100 + 2 + 5  # the attempts for "8" start over when "7" has arrived
+    assert sum(map(len, fake.batches)) == 100 + 2 + 5  # the retry count for "8" resets when "7" succeeds
 
 
 def test_a_content_that_a_gateway_has_otherwise_is_told(fake: FakeGateway, session: Session, small: LocalTree) -> None:

@@ -1,4 +1,4 @@
-"""What other people made arrives under the umask, and their links lead only to what is downloaded with them."""
+"""Test that the umask applies to other users' files, and that their symlinks can only point within the download."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def bob(calm: Cluster, tmp_path: Path) -> Party:
 
 @pytest.fixture
 def shared(alice: Party, bob: Party) -> str:
-    """Let Bob share a folder with open modes and with links, and return its path for Alice."""
+    """Have Bob share a folder with world-writable files and symlinks, and return its path as Alice sees it."""
     Path("gift/sub").mkdir(parents=True)
     Path("gift/sub/tool").write_text("tool")
     Path("gift/Été").write_bytes(os.urandom(300_000))

@@ -1,4 +1,4 @@
-"""The client's HTTP/2 window: how much a gateway may send ahead, which limits downloads at high latency."""
+"""Test the client's HTTP/2 window: how much a gateway may send ahead, which limits download speed at high latency."""
 
 from __future__ import annotations
 

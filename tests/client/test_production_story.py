@@ -1,4 +1,4 @@
-"""A folder is synced up and down, with the production defaults."""
+"""Scenario: a folder is synced up and back down, with production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Byte ranges of a file, as people type them."""
+"""Test parsing of the byte ranges that users type."""
 
 from __future__ import annotations
 

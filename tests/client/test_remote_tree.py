@@ -1,4 +1,4 @@
-"""A folder listing from a gateway never leads to local paths outside the chosen folder."""
+"""Test that a gateway's folder listing never produces local paths outside the chosen folder."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def folder(name: str, entry_id: str = "") -> RemotePlace:
 
 
 def listing(children: dict[str, list[RemotePlace]]) -> Places:
-    """Return a stand-in for Places that lists these entries by the id of their folder."""
+    """Return a stub for `Places` that lists the given entries, keyed by folder ID."""
 
     def listed(place: RemotePlace, **_: object) -> Iterator[RemotePlace]:
         return iter(children.get(place.entry_id, []))

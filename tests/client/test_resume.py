@@ -1,4 +1,4 @@
-"""Test that interrupted uploads and downloads continue: they transfer only missing parts and verify the whole file."""
+"""Test that interrupted uploads and downloads resume, transferring only missing parts and verifying the whole file."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 FILM = os.urandom(5 * CHUNK_BYTES + 5)
-LAST = 5  # number of the last chunk, counted from 0
+LAST = 5  # zero-based index of the last chunk
 MIB = 1 << 20
 
 
@@ -132,7 +132,7 @@ def test_of_another_file_nothing_is_gone_on_with(uploads: FakeUploads, transfers
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)
     uploads.is_away = False
-    film.write_bytes(FILM)  # the same bytes, but the file's date has changed
+    film.write_bytes(FILM)  # same content, but a new modification time
     transfers.upload_file(film, unfinished=transfers.unfinished())
     transfers.upload_file(film, "f" * 32, unfinished=transfers.unfinished())
     other = film.with_name("other.bin")
@@ -169,7 +169,7 @@ def test_a_file_that_changes_meanwhile_is_dropped(
 
 
 def test_other_bytes_under_an_old_date_are_noticed(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
-    """After the interruption the file gets other bytes, but keeps its size and date."""
+    """The file's content changes after the interruption, but its size and modification time don't."""
     uploads.while_receiving = lambda: setattr(uploads, "is_away", True)
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)
@@ -229,7 +229,7 @@ def test_an_upload_whose_beginning_was_never_answered_is_dropped_when_it_is_inte
 
 
 def part_of(output: Path, data: bytes, version: int = 3) -> Path:
-    """Create the partial file of an earlier download."""
+    """Create a partial file, as left by an earlier download."""
     part = output / f".movie.bin.{FILE_ID[:8]}v{version}.part"
     part.write_bytes(data)
     return part
@@ -335,7 +335,7 @@ def test_what_stands_in_the_place_of_the_part_is_left_alone(
 def test_of_a_download_beside_another_of_the_same_nothing_is_left_when_it_breaks_off(
     fake: FakeGateway, transfers: Transfers, output: Path
 ) -> None:
-    """Another process uses the usual partial file, so this download has a second one that could not be found again."""
+    """Another process has locked the usual partial file, so this download uses one that can't be found later."""
     fake.lost_connections = 100
     part = part_of(output, DATA[:100])
     with part.open("r+b") as held:
@@ -375,7 +375,7 @@ def test_a_whole_file_that_is_written_out_is_verified(fake: FakeGateway, transfe
 def test_ended_transfers_end_in_every_thread(
     fake: FakeGateway, uploads: FakeUploads, transfers: Transfers, film: Path, output: Path
 ) -> None:
-    """This lets Ctrl-C stop a transfer of many files without waiting for each."""
+    """This lets Ctrl-C stop a multi-file transfer without waiting for each file."""
     is_there, goes_on = threading.Event(), threading.Event()
 
     def wait() -> None:

@@ -1,4 +1,4 @@
-"""Test that files come back as they were given, and that no transfer changes anything without a word."""
+"""Test that files survive a round trip unchanged, and that no transfer changes anything silently."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def write(name: str, data: bytes = b"x", mode: int = 0o644, modified_ns: int = M
 
 
 def facts(folder: str) -> dict[str, tuple[object, str, int]]:
-    """Return the content or target, the mode and the time of a folder and of all in it."""
+    """Return the content or link target, mode and modification time of a folder and everything in it."""
     return {
         str(path.relative_to(folder)): (
             os.readlink(path) if path.is_symlink() else path.is_dir() or hash(path.read_bytes()),  # noqa: PTH115 - exact

@@ -1,4 +1,4 @@
-"""Test when many files share one flush, and that each gets its own otherwise."""
+"""Test when files share a single flush, and that they're flushed individually otherwise."""
 
 import os
 from contextlib import ExitStack
@@ -19,7 +19,7 @@ def handles(tmp_path):
 
 @pytest.fixture
 def flushes(tmp_path, monkeypatch):
-    """A function that flushes files on a machine as described, and returns those that got an fsync."""
+    """Return a function that flushes files on a simulated machine and returns the handles that were fsynced."""
 
     def flush(handles, kind="ext4", dirty_kib=300):
         device, flushed = tmp_path.stat().st_dev, []

@@ -1,4 +1,4 @@
-"""Test `sync`: it transfers only differences, and changes nothing else."""
+"""Tests for `sync`, which must transfer only the differences and leave everything else unchanged."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-Tree = dict[str, bytes | None]  # content by path relative to the synchronized folder; None for a folder
+Tree = dict[str, bytes | None]  # content by path relative to the synced folder; None for a folder
 
 PHOTOS: Tree = {
     "a.jpg": b"a" * 2000,
@@ -53,7 +53,7 @@ def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory
 
 @pytest.fixture
 def top(request: pytest.FixtureRequest) -> str:
-    """Return a path in the drive for this test alone. The folder does not exist yet."""
+    """A remote path that is unique to this test. The folder doesn't exist yet."""
     return f"/{request.node.name[:100]}"
 
 
@@ -95,7 +95,7 @@ def there(user: User, top: str) -> Tree:
 
 
 def steps(alice: Person, *words: str) -> list[tuple[str, str]]:
-    """Return what a synchronization would do, without doing it."""
+    """Return the steps that a sync would take, using a dry run."""
     document: dict[str, Any] = json.loads(alice.here("sync", "--dry-run", "--json", *words))
     assert document["done"] is None
     return [(step["action"], step["path"]) for step in document["steps"]]
@@ -107,7 +107,7 @@ def test_what_differs_travels_up_and_nothing_else(alice: Person, user: User, pho
     assert there(user, top) == PHOTOS
     assert "Uploaded 0 files" in alice.here("sync", str(photos), f"drive:{top}")
 
-    (photos / "a.jpg").write_bytes(b"A" * 2000)  # another content of the same size
+    (photos / "a.jpg").write_bytes(b"A" * 2000)  # same size, different content
     (photos / "b.jpg").write_bytes(b"longer" * 1000)
     (photos / "inner" / "new.jpg").write_bytes(b"new")
     expected = [("upload", f"{top}/{name}") for name in ("a.jpg", "b.jpg", "inner/new.jpg")]
@@ -214,7 +214,7 @@ def test_a_source_that_cannot_be_read_whole_deletes_nothing(
             raise PermissionError(13, "Permission denied")
         return scan(path)
 
-    monkeypatch.setattr(os, "scandir", failing)  # replaces missing permissions, because root can read everything
+    monkeypatch.setattr(os, "scandir", failing)  # simulates a permission error, since root can read everything
     told = alice.here("sync", "--delete", str(photos), f"drive:{top}", exit_code=Exit.NOT_NOW)
     assert "deep: Permission denied" in told
     assert "The sync is incomplete, and nothing was deleted." in told

@@ -1,4 +1,4 @@
-"""The steps of a sync make the target equal to the source, and leave alone what a sync must not touch."""
+"""Tests that sync steps make the target match the source, without changing anything that a sync must not touch."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CONTENTS = st.sampled_from([1, 2, 3, None, None, "link"])
 
 
 def tree(entries: list[tuple[tuple[str, ...], Content]]) -> Side:
-    """Build a tree of these entries, without those whose parent is not a folder."""
+    """Build a tree from the entries, skipping any whose parent isn't a folder."""
     made: Side = {(): None}
     for names, content in entries:
         if names not in made and all(made.get(names[:end], 0) is None for end in range(len(names))):
@@ -34,7 +34,7 @@ SIDES = st.lists(st.tuples(st.lists(NAMES, min_size=1, max_size=3).map(tuple), C
 
 
 def items(side: Side) -> list[Item]:
-    """List the entries, folders first. All files have the same size, so that only their contents can differ."""
+    """List the entries, folders first. All files get the same size, so only their content can differ."""
     kinds = {names: Kind.OTHER if content == "link" else Kind.FILE for names, content in side.items()}
     kinds |= {names: Kind.FOLDER for names, content in side.items() if content is None}
     order = sorted(side, key=lambda names: (list(Kind).index(kinds[names]) != 1, names))
@@ -42,7 +42,7 @@ def items(side: Side) -> list[Item]:
 
 
 def synced(source: Side, target: Side, *, is_deleting: bool) -> Side:
-    """Apply all steps of a sync to a copy of the target, and return it."""
+    """Return a copy of the target with all the sync steps applied."""
     doubts = doubtful(items(source), items(target))
     differing = {item.key for item in doubts if source[item.names] != target[item.names]}
     return applied(compare(items(source), items(target), differing, is_deleting=is_deleting).steps, source, target)

@@ -1,4 +1,4 @@
-"""Settings: their sources, which source takes precedence, and the messages about wrong values."""
+"""Tests for settings: their sources, the order of precedence, and the error messages for invalid values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An operator changes one setting of a drive that has the production defaults."""
+"""Scenario: an admin changes one setting on a server that uses the production defaults."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.story
 
 def test_a_setting_in_the_file_takes_effect_and_a_misspelt_one_stops_the_start(make_production):
     cluster = make_production(start=False)
-    # The processes of a test cluster run in the folder of its logs.
+    # A test cluster's processes use its log folder as their working directory.
     settings = cluster.logs / "config.toml"
     settings.write_text("[drive]\nnew_acount_mb = 100\n")
     gateway = cluster.start_gateway(ready=False)

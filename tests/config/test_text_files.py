@@ -1,4 +1,4 @@
-"""Settings, secrets and scripts mean the same however an editor saved them."""
+"""Tests that settings, secrets and scripts are read the same way, whatever encoding and line endings an editor used."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A setting means what its author typed, or is refused with the cause."""
+"""Tests that a setting either has the value the user intended, or is rejected with an explanation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""PostgreSQL with silent gateways, held locks, slow statements, a standby and a pooler."""
+"""Tests for PostgreSQL availability with unresponsive gateways, held locks, slow statements, a standby and a pooler."""
 
 from __future__ import annotations
 
@@ -184,7 +184,7 @@ def test_events_and_doctor_work_through_a_pooler_and_leave_its_sessions_clean(
 
 
 def attempts_at(listener: socket.socket) -> int:
-    """Return how many connections were made to a listener since the last call."""
+    """Return the number of connections made to a listener since the last call."""
     attempts = 0
     while select.select([listener], [], [], 0)[0]:
         listener.accept()[0].close()
@@ -215,7 +215,7 @@ def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(
             meta.run(count, "anna")
             standby._run("pg_ctl", "stop", "-D", standby.folder / "data", "-m", "fast", "-w")
             unconfirmed = threads.submit(meta.run, count, "anna")
-            wait([unconfirmed], 1.5)  # a timeout that cancelled the wait for the standby would look like success
+            wait([unconfirmed], 1.5)  # if a timeout cancelled the wait for the standby, it would look like success
             primary.kill()
             assert isinstance(unconfirmed.exception(), DatabaseUnavailable)
         standby.start()
@@ -231,7 +231,7 @@ def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(
 
 
 def test_every_sequence_reaches_a_standby(postgres_database: Database, tmp_path: Path) -> None:
-    """Only some versions of PostgreSQL fail on an unlogged sequence after a promotion, so this reads the catalogue."""
+    """Check the catalogue, since only some PostgreSQL versions fail on unlogged sequences after promotion."""
     with opened(settings_of(postgres_database), tmp_path) as meta:
         meta.run(schema.migrate)
         unlogged = "SELECT relname FROM pg_class WHERE relkind = 'S' AND relpersistence <> 'p'"

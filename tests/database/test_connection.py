@@ -1,4 +1,4 @@
-"""The connection to PostgreSQL: failover to another server, and TLS."""
+"""Tests for PostgreSQL connections: failover to another server, and TLS."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_server_that_only_reads_is_unavailable_until_it_writes_again(
     with opened(settings_of(postgres_database), tmp_path) as meta:
         with pytest.raises(DatabaseUnavailable, match="read-only"):
             meta.sql("CREATE TABLE written ()")
-        meta.race([db.now] * 8)  # more connections to the reader than a call has tries
+        meta.race([db.now] * 8)  # more connections to the read-only server than a call has attempts
         postgres._sql(f"ALTER DATABASE {postgres_database.name} RESET ALL")
         meta.sql("CREATE TABLE written ()")
         with pytest.raises(peewee.InternalError):
@@ -70,7 +70,7 @@ def test_writes_follow_the_primary_to_another_host(
 
 @contextmanager
 def with_tls(certificate: Certificate, port: int) -> Iterator[int]:
-    """Yield the port of a proxy that adds TLS, which the PostgreSQL of the tests was built without."""
+    """Yield the port of a proxy that adds TLS, since the test PostgreSQL was built without TLS support."""
 
     class Proxy(socketserver.BaseRequestHandler):
         def handle(self) -> None:
@@ -130,7 +130,7 @@ def test_hosts_may_be_ipv6_addresses_and_sockets() -> None:
 def test_a_gateway_without_sslmode_goes_on_and_says_so(
     make_cluster: Callable[..., Cluster], postgres_database: Database
 ) -> None:
-    hosts = f"{HOST},standby.invalid"  # the first one answers, so the second is never looked up
+    hosts = f"{HOST},standby.invalid"  # the first host responds, so the second is never resolved
     cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **CALM)
     assert "! The connection to PostgreSQL uses sslmode prefer" in admin(cluster, "--status")
     assert "verify-full" in cluster.gateway.err.read_text()

@@ -1,4 +1,6 @@
-"""Copying a SQLite database to PostgreSQL: all rows of every schema version arrive, or the copy cannot be used."""
+"""Tests for copying a SQLite database to PostgreSQL. For every schema version, either all rows are copied or the copy
+can't be used.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +46,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 PLACE = "PostgreSQL here"
 WAITING = "SELECT COUNT(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
-# Queries for the indexes and constraints of a database.
+# Queries that list a database's indexes and constraints.
 LOOKS = [
     "SELECT tablename, indexdef FROM pg_indexes WHERE schemaname = 'public' ORDER BY 1, 2",
     """SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid) FROM pg_constraint
@@ -59,7 +61,7 @@ def newest(tmp_path: Path) -> Path:
 
 @pytest.fixture(autouse=True)
 def whole() -> Iterator[None]:
-    """Make the database that other tests have open the current one again after each test."""
+    """Restore the global database connection after each test, because other tests use it."""
     before = DATABASE.obj
     yield
     DATABASE.initialize(before)
@@ -74,7 +76,7 @@ def unpacked(step: str, folder: Path) -> Path:
 
 @functools.cache
 def kept_database(step: str) -> bytes:
-    """Read only the database from the archive, since unpacking the nodes' hundreds of folders takes long."""
+    """Extract only the database from the archive, since unpacking hundreds of node folders is slow."""
     with (
         tarfile.open(archive(step, "sqlite")) as packed,
         cast("IO[bytes]", packed.extractfile(f"data/{SQLITE_FILE}")) as file,
@@ -89,7 +91,7 @@ def on_its_way(path: Path, database: Database, *, anew: bool = False) -> Iterato
 
 
 def fill(source: Source) -> int:
-    """Copy all rows, and return their number."""
+    """Copy all rows and return how many were copied."""
     return sum(iter(lambda: sum(copy_target.fill(source, heading) for heading in source.headings), 0))
 
 

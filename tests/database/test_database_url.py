@@ -1,4 +1,4 @@
-"""Database URLs as people write them."""
+"""Tests for parsing the database URLs that users enter."""
 
 from __future__ import annotations
 

@@ -35,7 +35,8 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-# Run the command, but kill it after two batches of the table `pace` were copied and while the third one is written.
+# A script that runs the command and kills itself while writing the third batch of the `pace` table, after two batches
+# have been copied.
 DYING = """
 import os
 import signal
@@ -72,7 +73,7 @@ def words(folder: Path, subcommand: str, *more: str) -> list[str]:
 
 
 def told(folder: Path, subcommand: str, *more: str, exit_code: int = Exit.OK) -> str:
-    """Run a subcommand in this process, which is faster than starting the program, and return its output."""
+    """Run a subcommand in-process, which is faster than starting the program, and return its output."""
     out = io.StringIO()
     with redirect_stdout(out), redirect_stderr(out):
         left = cli.run(words(folder, subcommand, *more))
@@ -172,7 +173,7 @@ def test_a_data_folder_that_cannot_be_looked_into_is_told(tmp_path: Path) -> Non
 
 
 def reset_when_unused(folder: Path, database: Database | None) -> str:
-    """Reset a database once its sessions are gone. PostgreSQL ends a session a moment after its client has left."""
+    """Reset a database once its sessions have closed, which on PostgreSQL lags behind the disconnect."""
     if database:
         sessions = f"SELECT 1 FROM pg_stat_activity WHERE datname = '{database.name}'"
         wait_until(lambda: not ask(replace(database, name="postgres"), sessions), "the sessions ending")

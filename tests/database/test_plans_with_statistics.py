@@ -1,4 +1,4 @@
-"""PostgreSQL's plans for a drive whose tables it has analysed."""
+"""Tests for PostgreSQL's query plans once the tables have been analysed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.lengthy, pytest.mark.usefixtures("keyring")]
 
-# An account and its root folder refer to each other, so foreign keys are not checked.
+# Foreign key checks are turned off, because an account and its root folder reference each other.
 COPY_ACCOUNT = """
 SET LOCAL session_replication_role = replica;
 INSERT INTO account SELECT copied.* FROM account, generate_series(100, 3100) AS number, jsonb_populate_record(

@@ -1,4 +1,4 @@
-"""Compare each prepared query's declared row with the columns that the database returns."""
+"""Tests that each prepared query's declared row type matches the columns that the database returns."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def all_queries() -> dict[str, prepared.Query[..., Any]]:
 
 
 def python_type(column: Any) -> str | None:
-    """Return the type of a table's column, or None for any other expression."""
+    """Return the name of a table column's Python type, or None for any other expression."""
     column = column.unwrap() if isinstance(column, peewee.Alias) else column
     while isinstance(column, peewee.ForeignKeyField):
         column = column.rel_field
@@ -46,10 +46,10 @@ def python_type(column: Any) -> str | None:
 
 
 def declared(kind: Any, names: list[str]) -> list[object] | None:
-    """Return the declared type of each column, or None if the row does not have these columns."""
+    """Return the declared type of each column, or None if the row type doesn't match these columns."""
     if get_origin(kind) is tuple:
         types = list(get_args(kind))
-        if get_origin(types[-1]) is tuple:  # any number of columns at the end
+        if get_origin(types[-1]) is tuple:  # any number of trailing columns
             types += [get_args(types.pop())[0]] * (len(names) - len(types))
     elif dataclasses.is_dataclass(kind) or is_typeddict(kind):
         hints = {name: hint for base in reversed(kind.__mro__) for name, hint in inspect.get_annotations(base).items()}
@@ -67,10 +67,10 @@ def has_default(kind: Any, name: str) -> bool:
 
 
 def mistakes(query: prepared.Query[..., Any]) -> Iterator[str]:
-    """Run a query, and yield what does not fit its row."""
+    """Run a query and yield each mismatch between its columns and its declared row type."""
     parameters = inspect.signature(query._build).parameters.values()
     if any(one.kind is one.VAR_POSITIONAL for one in parameters):
-        return  # an INSERT whose number of values only its caller knows
+        return  # an INSERT where only the caller knows the number of values
     built = query.built(len(parameters))
     if not isinstance(built, peewee.SelectBase):
         built.sql()  # fails for an unknown column
@@ -114,7 +114,7 @@ def test_list_of_ids_may_be_empty_or_longer_than_a_statement(database: Meta, ali
 
 
 def test_query_that_branches_on_an_argument_is_refused(database: Meta) -> None:
-    """The first branch would otherwise stay in the statement."""
+    """Otherwise the first branch taken would be baked into the prepared statement."""
 
     @prepared.exists
     def has_account(email: str) -> Any:

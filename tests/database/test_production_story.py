@@ -1,4 +1,4 @@
-"""A drive on PostgreSQL keeps what it confirmed, with the production defaults."""
+"""Scenario: a server on PostgreSQL with the production defaults keeps every change that it has acknowledged."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Queries that run for every file, chunk or maintenance round use an index, and read no whole table."""
+"""Tests that queries which run for every file, chunk or maintenance run use an index instead of a full table scan."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
-# Tables that may be read whole, since they stay small or since an operation needs all of their rows.
+# Tables where a full scan is allowed, because they stay small or because an operation needs all their rows.
 SMALL = {
     "abandoned_timeline",
     "downtime",
@@ -85,8 +85,8 @@ SMALL = {
 KINDS = ("SELECT", "UPDATE", "DELETE", "INSERT", "WITH")
 CTE = re.compile(r'(?:WITH|RECURSIVE|,) "(\w+)" \(')  # names of common table expressions, which are not tables
 TABLE = re.compile(r'"(\w+)" AS "(t\d+)"')
-NOTHING = re.compile(r"WHERE \(+0 = 1\)")  # peewee writes this for an empty list of ids; SQLite then reads nothing
-# The index copy_not_good may be read whole, since it holds only the rows that are looked for.
+NOTHING = re.compile(r"WHERE \(+0 = 1\)")  # what peewee generates for an empty ID list; SQLite then reads nothing
+# A full scan of the copy_not_good index is allowed, since it contains only the rows that the query is looking for.
 SCAN = re.compile(r"\bSCAN (?!(?:\d+ )?CONSTANT)(\w+)\b(?! USING (?:COVERING )?INDEX (?:copy_not_good|version_extra))")
 
 
@@ -104,7 +104,7 @@ class Statements(logging.Handler):
 
 @pytest.fixture
 def statements() -> Iterator[Statements]:
-    """Collect the SQL statements of the test from here on."""
+    """Collect the SQL statements that the test runs from this point on."""
     handler, log = Statements(), logging.getLogger("peewee")
     log.addHandler(handler)
     log.setLevel(logging.DEBUG)
@@ -115,7 +115,7 @@ def statements() -> Iterator[Statements]:
 
 @pytest.fixture(scope="module")
 def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
-    """Open a database for this module alone.
+    """Open a separate database for this module.
 
     PostgreSQL's plans depend on its statistics and on table sizes, which other tests change.
     """
@@ -124,7 +124,7 @@ def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) 
 
 
 def scanned(sql: str, values: list[object]) -> set[str]:
-    """Return the tables that a statement reads from end to end, except those in SMALL."""
+    """Return the tables that a statement scans in full, except those in `SMALL`."""
     if NOTHING.search(sql):
         return set()
     if is_postgres():
@@ -141,9 +141,9 @@ def is_sorting(sql: str, values: list[object]) -> bool:
 
 
 def postgres_steps(sql: str, values: list[object]) -> Iterator[dict[str, Any]]:
-    """Yield the steps of a plan in which PostgreSQL avoids reading whole tables, as it does with many rows.
+    """Yield the steps of PostgreSQL's plan, with full scans discouraged as they would be for large tables.
 
-    It still reads a table whole if no index fits.
+    PostgreSQL still falls back to a full scan if there is no suitable index.
     """
     for way in ("seqscan", "bitmapscan", "hashjoin", "mergejoin", "sort"):
         DATABASE.execute_sql(f"SET LOCAL enable_{way} = off")
@@ -156,9 +156,9 @@ def postgres_steps(sql: str, values: list[object]) -> Iterator[dict[str, Any]]:
 
 
 def whole_table(step: dict[str, Any]) -> str:
-    """Return the table that a step reads from end to end, with or without an index, or "" if there is none.
+    """Return the table that a step scans in full, with or without an index, or "" if there is none.
 
-    A partial index may be read whole, since it holds only the rows that are looked for.
+    A full scan of a partial index is allowed, since it contains only the rows that the query is looking for.
     """
     if step["Node Type"] not in {"Seq Scan", "Index Scan", "Index Only Scan"} or "Index Cond" in step:
         return ""
@@ -180,7 +180,8 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
     database.run(accounts.log_in, alice.email, database.prove(alice.email), visit)
     request = upload_request(alice, "b", 10, request_id="r")
     stored = Stored(planned.chunk_id, 10, "s", ("pool",))
-    # Without a bad copy, an orphan and a stray, the rounds would end before their real queries.
+    # Without a bad copy, an orphan and a stray file, the maintenance tasks would return before running their real
+    # queries.
     database.lose(database.orphan(alice), "pool")
     database.compare("pool", chunk_id, new_id())
     small = beginning.PlannedUpload(new_id(), upload_request(alice, "empty", 0, request_id="s"), [])
@@ -245,7 +246,7 @@ def test_the_poll_of_an_idle_client_reads_nothing_below_its_folder(database: Met
 
 
 def test_a_name_is_looked_up_without_reading_its_folder(database: Meta, statements: Statements) -> None:
-    """PostgreSQL is skipped, since it does not use indexes for a table of a few rows."""
+    """Skipped on PostgreSQL, which doesn't use indexes for a table with only a few rows."""
     if database.is_postgres:
         pytest.skip("see above")
     alice = database.enroll()
@@ -458,7 +459,8 @@ def test_what_operators_look_at_reads_no_table_whole_but_that_of_accounts(
         statements.seen.clear()
         database.run(work)
         for sql, values in list(statements.seen):
-            # Payments may be read through a partial index of open payments, or of those that need an operator.
+            # Payments may be scanned through the partial indexes for open payments and for payments that need an
+            # admin's attention.
             is_short = not database.is_postgres and re.search(
                 "payment_(open|attention)", str(database.run(plan_of, sql, values))
             )
@@ -485,7 +487,8 @@ def test_no_statement_of_the_care_of_nodes_reads_a_whole_table(database: Meta, s
         partial(scrubs.next_claims, "pool", "", 64),
         sorts=False,
     )
-    # The table of receipts may be read whole: it is small, and an index by node would slow down every upload.
+    # A full scan of the acknowledgements table (`receipt`) is allowed: it's small, and an index on the node would slow
+    # down every upload.
     for work in (
         partial(node_admin.drain, "pool", 1, "key"),
         partial(node_admin.copies_left, "pool"),

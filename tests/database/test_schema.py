@@ -1,4 +1,6 @@
-"""Migrations run once, on one gateway, and an older program refuses a newer schema. The tables match the models."""
+"""Tests that migrations run once on a single gateway, that older releases reject a newer schema, and that the tables
+match the models.
+"""
 
 from __future__ import annotations
 
@@ -178,7 +180,7 @@ def test_each_table_has_the_columns_keys_and_indexes_of_its_model(database: Meta
 
 
 def triggers_in(sql: str) -> dict[str, tuple[str, str]]:
-    """Return the event and the body of each trigger by its name, without spaces."""
+    """Map each trigger's name to its event and body, with whitespace removed."""
     found = re.findall(r"(?s)TRIGGER (\w+) (AFTER .*? ON (?:public\.)?\w+).*?BEGIN(.*?)(?:RETURN NULL; )?END\b", sql)
     return {name: ("".join(event.replace("public.", "").split()), "".join(body.split())) for name, event, body in found}
 
@@ -228,7 +230,7 @@ def check_table(database: Meta, model: type[Table]) -> None:
     prefixes = [one for one, _ in indexes] + [key]
     for one, _ in wanted:
         assert any(index[: len(one)] == one for index in prefixes), f"{name}: no index begins with {one}"
-    # Without an index on a foreign key, deleting the row that it refers to reads this whole table.
+    # Without an index on a foreign key, deleting the referenced row needs a full scan of this table.
     for reference in foreign:
         assert any(index[0] == reference.column for index in prefixes), f"{name}.{reference.column}"
 
@@ -249,7 +251,7 @@ def key_of(model: type[Table]) -> tuple[str, ...]:
 
 
 def wanted_indexes(model: type[Table]) -> list[tuple[tuple[str, ...], bool]]:
-    """Return the indexes that the model declares: their columns, and whether they are unique."""
+    """Return the columns of each index that the model declares, and whether the index is unique."""
     single = [
         ((field.column_name,), bool(field.unique))
         for field in model._meta.sorted_fields

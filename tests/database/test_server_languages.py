@@ -1,4 +1,6 @@
-"""A PostgreSQL that answers in French or German, and a pooler with words of its own."""
+"""Tests against PostgreSQL servers that report errors in French or German, and a pooler that has its own error
+messages.
+"""
 
 import subprocess
 import sys
@@ -17,14 +19,14 @@ from support.servers.postgres import Postgres
 
 pytestmark = pytest.mark.slow
 
-# Windows' servers answer in their code page, which is no valid UTF-8.
+# Servers on Windows send messages in their code page, which isn't valid UTF-8.
 WRONG_PASSWORD = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
-# Such a Python, as that of Debian 12, drops the text of an error that is no valid UTF-8.
+# These Python versions, including Debian 12's, drop an error message that isn't valid UTF-8.
 DROPS_CODE_PAGES = sys.version_info < (3, 11, 5)
 
 
 class Translated(Postgres):
-    """Debian's server, because that of the other tests has no translations."""
+    """Debian's PostgreSQL server, used because the build that the other tests run has no translations."""
 
     def __init__(self, reaper, locale):
         self.locale = locale
@@ -94,7 +96,7 @@ def test_a_gateway_waits_for_a_server_that_is_shutting_down_and_goes_on_when_it_
     data = readable_server.folder / "data"
     with closing(
         psycopg2.connect(host=readable_server.host, port=readable_server.port, user=readable_server.user)
-    ):  # delays the end
+    ):  # an open connection delays the shutdown
         readable_server._run("pg_ctl", "stop", "-D", data, "-m", "smart", "-W")
         cluster.wait(lambda: "stopping" in (data / "postmaster.pid").read_text(), what="the server's shutdown")
         gateway = cluster.start_gateway(ready=False)

@@ -1,4 +1,4 @@
-"""PostgreSQL keeps our prepared statements and settings, also through a pooler, a migration and a savepoint."""
+"""Tests that our prepared statements and PostgreSQL settings keep working across poolers, migrations and savepoints."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_a_query_goes_on_after_a_migration_has_changed_its_column(place, tmp_pat
 
 
 def test_a_write_happens_once_if_the_session_has_lost_its_statements(place, tmp_path):
-    """A pooler's new session looks like this if it gets the process ID of an ended one."""
+    """This happens when a pooler's new session reuses the process ID of a closed one."""
     with opened(settings_of(place), tmp_path) as meta:
         meta.run(add, "b", 1)
         meta.sql("DEALLOCATE ALL")

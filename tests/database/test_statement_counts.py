@@ -1,4 +1,4 @@
-"""The usual requests cost PostgreSQL few statements, and hardly any of them is planned again."""
+"""Tests that common requests need few PostgreSQL statements, and that hardly any of them have to be replanned."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ def test_a_poll_a_screen_of_photos_a_save_and_an_idle_second_keep_to_their_count
                 counts = counting.counts_of(request)
                 return 0 < counts.statements <= aim.statements and counts.planned <= aim.planned
 
-            # Maintenance and a connection's first use can only add to a count, so the lowest is the request's own.
+            # Maintenance and the first use of a connection can only increase a count, so the lowest count is the true
+            # cost of the request.
             cluster.wait(is_within_aim, what=f"{name} within {AIMS[name]}")
 
         def is_resting():

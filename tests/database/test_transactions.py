@@ -1,4 +1,4 @@
-"""Access to the metadata database: transactions, snapshots, and calls while the database is not available."""
+"""Tests for metadata database access: transactions, snapshots, and calls made while the database is unavailable."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def names() -> list[str]:
 
 
 class Gate:
-    """A call that reports when it runs, and then waits until the test sets `open`."""
+    """A call that signals when it has started, then blocks until the test sets `open`."""
 
     def __init__(self) -> None:
         self.entered = threading.Event()
@@ -98,7 +98,7 @@ def test_callers_queued_behind_a_slow_one_are_committed_together(sqlite: Meta) -
 
     sqlite.run(lambda: DATABASE.connection().set_trace_callback(commits.append))
     assert len(asyncio.run(crowd())) == 50
-    assert commits.count("COMMIT") == 3  # one that set the trace, the slow one, and one for all fifty
+    assert commits.count("COMMIT") == 3  # one to set the trace, one for the slow call, and one for all fifty
     assert len(sqlite.run(names)) == 50
 
 
@@ -194,7 +194,7 @@ def test_a_statement_that_fails_undoes_its_callers_earlier_ones(database: Meta) 
 
 
 def test_a_full_disk_fails_the_whole_batch_and_keeps_nothing_of_it(sqlite: Meta) -> None:
-    # On a full disk SQLite rolls back the whole transaction, not only the failed statement.
+    # When the disk is full, SQLite rolls back the whole transaction, not just the failed statement.
     pages = sqlite.rows("PRAGMA page_count")[0][0]
     sqlite.sql(f"PRAGMA max_page_count = {pages + 2}")
     gate = Gate()
@@ -230,7 +230,7 @@ def test_a_caller_cancelled_midway_still_has_its_transaction_seen_through(databa
         await gate.wait_entered()
         task.cancel()
         done, _ = await asyncio.wait([task], timeout=0.05)
-        assert not done  # the caller waits until its transaction has ended
+        assert not done  # the caller waits for its transaction to finish
         gate.open.set()
         with pytest.raises(asyncio.CancelledError):
             await task
@@ -334,7 +334,7 @@ def test_a_server_that_stops_is_told_and_the_first_call_after_its_return_works(
             with pytest.raises(DatabaseUnavailable):
                 meta.read(names)
         finally:
-            # "restart" uses the options of the last start again.
+            # "restart" reuses the options from the last start.
             postgres._run("pg_ctl", "restart", "-D", data, "-w", "-l", postgres.folder / "log")
         assert meta.run(note, "taken") == "taken"
         assert meta.read(names) == ["taken"]
@@ -362,7 +362,7 @@ def test_two_that_lock_each_other_out_are_both_served(database: Meta) -> None:
         if database.is_postgres:
             DATABASE.execute_sql("SET LOCAL deadlock_timeout = '50ms'")
         Lease.update(holder=then).where(Lease.name == first).execute()
-        with contextlib.suppress(threading.BrokenBarrierError):  # times out on SQLite, which has one writer
+        with contextlib.suppress(threading.BrokenBarrierError):  # times out on SQLite, which has a single writer
             both_hold_one.wait(0.2)
         Lease.update(holder=then).where(Lease.name == then).execute()
         return first
@@ -372,7 +372,8 @@ def test_two_that_lock_each_other_out_are_both_served(database: Meta) -> None:
 
 
 def test_two_that_make_the_same_row_at_once_see_each_other(database: Meta) -> None:
-    # The transaction that fails to create the row is retried, and then finds the row of the other one.
+    # The transaction that fails to create the row is retried, and then finds the row that the other transaction
+    # created.
     both_looked = threading.Barrier(2)
 
     def find_or_make(holder: str) -> str:
@@ -430,7 +431,7 @@ def fill_pool(meta: Meta) -> None:
 
 
 def _set_patience(*, milliseconds: int) -> None:
-    """Shorten the time that this connection waits for a lock."""
+    """Shorten this connection's timeout for acquiring a lock."""
     DATABASE.connection().execute(f"PRAGMA busy_timeout = {milliseconds}")
 
 
@@ -440,7 +441,7 @@ def test_a_database_whose_machine_is_gone_without_a_word_is_noticed_soon(
 ) -> None:
     """An unanswered query and an idle connection must both fail within a minute.
 
-    By default, Linux waits 15 minutes for the first and two hours for the second.
+    By default, Linux waits 15 minutes for an unanswered query and two hours for an idle connection.
     """
 
     def settings() -> list[int]:

@@ -1,4 +1,4 @@
-"""A customer's usual calls read no more in a drive ten times as large."""
+"""Tests that a customer's common requests don't read more data when their drive is ten times as large."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ FEW, PAGE = 300, 2
 
 @pytest.fixture(scope="module")
 def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
-    """Open a database for this module alone, because it changes the statistics by which PostgreSQL plans."""
+    """Open a separate database for this module, since its tests change PostgreSQL's planner statistics."""
     with fresh_meta(postgres, tmp_path_factory) as meta:
         yield meta
 
@@ -61,7 +61,7 @@ def test_plans_that_were_made_for_a_small_drive_suit_the_grown_one(
         small = works(database, person)
         usual_calls.grow(database, other, FEW, 10 * FEW, is_analysed=False)
         large = works(database, person)
-    # A search is planned each time, and needs statistics to know that there are files of others.
+    # A search is replanned every time, and the planner needs statistics to know that other users have files.
     del small[usual_calls.SEARCH]
     assert [name for name, work in small.items() if large[name] > work + FEW] == []
 

@@ -1,4 +1,4 @@
-"""Check that names in archives can be extracted everywhere, and only into the chosen folder."""
+"""Tests that names in archives can be extracted on every system, and never escape the target folder."""
 
 from __future__ import annotations
 

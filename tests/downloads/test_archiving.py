@@ -1,4 +1,6 @@
-"""Archives read small files in batches, and many of them make nobody else wait."""
+"""Tests that archives read small files in batches, and that one client requesting many archives doesn't hold up
+others.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ pytestmark = pytest.mark.quick
 
 
 class Drive:
-    """A gateway whose nodes record the address for which they are asked, and how many are asked at once."""
+    """A gateway whose nodes record the client address of each fetch, and the number of concurrent fetches."""
 
     def __init__(self, database: Meta) -> None:
         self.gateway = Gateway(database, three_nodes(database))

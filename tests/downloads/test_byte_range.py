@@ -1,4 +1,4 @@
-"""Check which part of a file a Range header requests."""
+"""Tests for parsing the HTTP Range header."""
 
 from __future__ import annotations
 

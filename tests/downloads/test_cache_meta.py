@@ -1,4 +1,4 @@
-"""Which chunks the gateway's cache must give up."""
+"""Tests for which chunks the gateway's cache must evict."""
 
 from __future__ import annotations
 

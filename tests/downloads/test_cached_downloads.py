@@ -1,4 +1,4 @@
-"""The caches of a real gateway and of browsers: what they spare the nodes, and that they open nothing to anybody."""
+"""Tests that the caches in a real gateway and in browsers reduce the load on nodes, and never bypass access checks."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ KEPT = "private, max-age=604800, immutable"
 
 @pytest.fixture
 def cached(make_cluster):
-    """A cluster whose only node a test may kill."""
+    """A single-node cluster whose node the test is free to kill."""
     return make_cluster(nodes=1, web_port=free_port(), **CACHED, **UNHURRIED)
 
 
@@ -36,7 +36,7 @@ def cached_ids(cluster):
 
 
 def ready(user, name, data):
-    """Upload a picture or video, and wait until the cache has its previews."""
+    """Upload an image or video, and wait until its previews are cached."""
     file_id = user.upload(name, data).file_id
     assert Browser(user).get(f"/thumbnails/{file_id}").status_code == 200
     user.cluster.wait(lambda: set(user.cluster.chunks_of(file_id)[:3]) <= cached_ids(user.cluster))

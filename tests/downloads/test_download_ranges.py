@@ -1,4 +1,4 @@
-"""Test downloads of parts of a file and of older versions, also across the borders of chunks."""
+"""Tests for downloading byte ranges and previous versions of files, including across chunk boundaries."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def alice(calm: Cluster) -> User:
 
 @pytest.fixture(scope="module")
 def film(alice: User) -> str:
-    """Upload a file with three versions, which no test changes."""
+    """Upload a file with three versions. No test modifies it."""
     alice.upload("film", OLD)
     alice.upload("film", b"")
     return alice.upload("film", FILM).file_id

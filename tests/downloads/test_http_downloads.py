@@ -1,4 +1,6 @@
-"""Download files over HTTP: whole, in parts, with conditions, and when readers stall, leave or data is lost."""
+"""Tests for HTTP downloads: whole files, ranges, conditional requests, clients that stall or disconnect, and
+lost data.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,7 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
-STALLED = 12  # more readers than the gateway's memory budget has chunks
+STALLED = 12  # more readers than the number of chunks that fit in the gateway's memory budget
 BUSY: dict[str, Any] = {"cluster_node_timeout_s": 20}
 
 
@@ -192,9 +194,9 @@ def test_a_slow_reader_is_not_dropped_although_one_piece_outlasts_the_limit_on_s
     browser, file = Browser(user), {"fileId": user.upload("film.mp4", data).file_id}
     heads = (f"GET {target} HTTP/1.0" for target in (path(file), f"/zip?id={file['fileId']}"))
     received = {browser.connect(head, receive_buffer=4096): b"" for head in heads}
-    for _ in range(150):  # for three times the limit on silence
+    for _ in range(150):  # three times the inactivity timeout in total
         movable.advance(config.Drive().silence_s / 50)
-        user.quota()  # the gateway has had its turn
+        user.quota()  # a round trip, so the gateway has had a chance to run
         for line in received:
             received[line] += line.recv(2000)
     plain, archive = ((start + rest(line)).partition(b"\r\n\r\n")[2] for line, start in received.items())
@@ -232,7 +234,7 @@ def peak_mib(cluster: Cluster) -> float:
 
 
 def rest(line: socket.socket) -> bytes:
-    """Return what still arrives on a connection until it ends, and close it."""
+    """Read from a connection until it ends, then close it and return the data."""
     data = bytearray()
     with line:
         try:

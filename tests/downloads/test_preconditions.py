@@ -1,4 +1,4 @@
-"""Test that every route which serves bytes honours the preconditions of RFC 9110."""
+"""Tests that every route that serves content honours the preconditions in RFC 9110."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ GENERATED = ("zip", "zip of a link", "export")
 
 
 class Drive:
-    """A drive with the file /f/a.bin, and the routes that serve bytes of it."""
+    """A drive containing the file /f/a.bin, and the routes that serve its content."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.user = user = someone(cluster)
@@ -141,10 +141,10 @@ def test_a_compressed_file_of_the_page_has_a_tag_of_its_own(unchanged: Drive) ->
 def test_a_resumed_download_never_joins_two_versions(drive: Drive) -> None:
     drive.save(b"first content")
     before = {route: drive.get(route, "HEAD").headers for route in FILES}
-    drive.save(b"other content")  # with the same length and time of change, and most often within the same second
+    drive.save(b"other content")  # same length and modification time, and usually within the same second
     for route, known in before.items():
         get = partial(drive.get, route, Range="bytes=6-")
-        assert get(If_Match=known["ETag"]).status_code == 412  # as Android asks
+        assert get(If_Match=known["ETag"]).status_code == 412  # the header that Android sends
         assert get(If_Unmodified_Since=known["Last-Modified"]).status_code == 412
         for validator in (known["ETag"], known["Last-Modified"]):
             assert get(If_Range=validator).content == b"other content"

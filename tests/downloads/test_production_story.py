@@ -1,4 +1,4 @@
-"""A browser resumes a download and fetches a folder, with the production defaults."""
+"""Scenario: a browser resumes a download and downloads a folder, with the production defaults."""
 
 import io
 import zipfile

@@ -1,4 +1,4 @@
-"""Test downloads of small files in batches, what is flushed, and lists without checksums."""
+"""Tests for batch downloads of small files, flushing downloads to disk, and listings without checksums."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def test_a_batch_is_flushed_before_it_is_named_and_a_large_file_only_on_request(
     user, large = someone(calm), content(rpc.SMALL_FILE_BYTES + 1)
     store(user, FEW, user.mkdir("few"))
     user.upload("large", large)
-    flushed: list[tuple[int, int]] = []  # the inode, and how many files had their names
+    flushed: list[tuple[int, int]] = []  # (inode, number of files that had their final names)
 
     def note(handle: int) -> None:
         flushed.append((os.fstat(handle).st_ino, len(list(out.glob("[!.]*")))))
@@ -112,7 +112,7 @@ def test_a_batch_is_flushed_before_it_is_named_and_a_large_file_only_on_request(
     with drive_of(user, flush=flush) as drive:
         monkeypatch.setattr(os, "fsync", note)
         drive.download_folder("/few", out)
-        ours = {path.stat().st_ino for path in (out, *out.iterdir())}  # the caches are flushed, too
+        ours = {path.stat().st_ino for path in (out, *out.iterdir())}  # leaves out the caches, which are flushed too
         assert [one for one in flushed if one[0] in ours] == [
             *(((out / name).stat().st_ino, 0) for name in FEW),
             (out.stat().st_ino, 3),

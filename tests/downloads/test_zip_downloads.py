@@ -1,4 +1,4 @@
-"""Download folders and selections as zip archives."""
+"""Tests for downloading folders and selections as zip archives."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-LONG = 32 * MIB  # more than fits into all buffers between the gateway and a reader that has stopped
+LONG = 32 * MIB  # more than fits in all the buffers between the gateway and a stalled reader
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def test_a_folder_arrives_with_all_that_is_in_it(user: User, browser: Browser, t
     long = content(CHUNK + 5)
     browser.upload("日本.bin", long, parent=inner)
     began = time.time()
-    for number in range(300):  # more than one page of the folder's list
+    for number in range(300):  # more than one page of the folder listing
         browser.upload(f"{number}.txt", str(number).encode(), parent=top)
     answer = browser.get("/zip", params={"id": top})
     wanted = {f"Été 2026/{number}.txt": str(number).encode() for number in range(300)}
@@ -119,14 +119,14 @@ def test_errors_come_before_the_archive(calm: Cluster, browser: Browser) -> None
 
 
 def begun(browser: Browser, folder: str) -> Any:
-    """Begin to download a folder with a long file first, and stop reading within it."""
+    """Start downloading a folder whose first file is large, and stop reading partway through that file."""
     answer = browser.get("/zip", params={"id": folder}, stream=True)
     assert len(answer.raw.read(1000)) == 1000
     return answer.raw
 
 
 def folder_with_long_file(user: User) -> tuple[str, str]:
-    """Return the IDs of a folder and of the last file in it."""
+    """Create a folder with a large file, and return the IDs of the folder and its last file."""
     folder = user.mkdir("folder")
     user.upload("a.bin", [content(MIB)] * (LONG // MIB), size=LONG, folder=folder)
     return folder, user.upload("z.txt", b"last", folder=folder).file_id

@@ -1,4 +1,4 @@
-"""Archives of any shape can be read, also from front to back."""
+"""Tests that zip archives of any shape can be read, including sequentially as a stream."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The side files of photos do not count against the limit of an archive."""
+"""Tests that photos' sidecar files don't count towards an archive's entry limit."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Let the model take over the tree that the drive has chosen, where the drive has a choice.
+"""Update the model to match the server's tree, for operations where the server can choose the result.
 
-The invariants then judge that choice. Nothing may appear that the model does not know, and no version may get lost.
+The invariants then check that choice: nothing may appear that the model doesn't know about, and no version may be lost.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def adopt_tree(history: History, owner: str) -> None:
 
 
 def _adopt_numbers(history: History, file: Entry) -> None:
-    """Follow the new numbers of a file's versions. A rewind gives an earlier version the next number."""
+    """Update a file's version numbers in the model, since a rewind gives an earlier version the next number."""
     listed = history.call(file.owner, "ListVersions", file_id=file.entry_id).versions
     sizes = {one.version: one.file_size for one in listed}
     staying = [version for version in file.versions if version.number in sizes]

@@ -1,7 +1,8 @@
-"""Run the real drive for the model test: a gateway and three boxes with the production defaults, on a moved clock.
+"""The real cluster for the model test: a gateway and three remote nodes with the production defaults and a movable
+clock.
 
-They are real processes, because most faults lie in how the parts are connected. The test sees them as people do:
-through gRPC, HTTP, the metrics, and the boxes' disks.
+They run as real processes, because most bugs are in how the parts fit together. The test observes them only as people
+would: through gRPC, HTTP, metrics and the nodes' disks.
 """
 
 from __future__ import annotations
@@ -33,24 +34,24 @@ RPCS = {rpc.name: rpc for service in pb.DESCRIPTOR.services_by_name.values() for
 
 BOXES = ("node1", "node2", "node3")
 
-# These are the program's defaults for a round of maintenance, and for the time between two sign-in codes.
+# The default interval between maintenance runs, and the default delay between two sign-in codes.
 ROUND_S = 5
 RESEND_S = 30
 
-# These are its default limits on the payments of one phone number, and on the sign-in codes of one address.
+# The default rate limits for payments per phone number, and for sign-in codes per email address.
 PAYMENTS_PER_HOUR = 20
 CODES_PER_HOUR = 10
 
-# The maintenance must do what it owes within this many rounds. A repair begins after 60.
+# Maintenance must finish its pending work within this many runs. Repairs start after 60 runs.
 MAX_ROUNDS = 200
 
-# The default tiers last for ever, so the shop gets one that ends.
+# The default tiers never expire, so the shop is also given one that does.
 FOR_EVER = {"tier_id": "shelf", "name": "Shelf", "storage_mb": 1, "price_xaf": 500, "days": 0}
 MONTHLY = {"tier_id": "month", "name": "Month", "storage_mb": 2, "price_xaf": 300, "days": 30}
 
 
 class Finding(AssertionError):
-    """The drive has broken a promise."""
+    """The server has violated one of its guarantees."""
 
 
 def timestamp(moment_s: float) -> str:
@@ -58,11 +59,11 @@ def timestamp(moment_s: float) -> str:
 
 
 class Drive:
-    """`checkout`: the folder of the program that runs. `postgres`: None for SQLite."""
+    """The cluster under test. `checkout` is the folder of the code to run, and `postgres` is None for SQLite."""
 
     def __init__(self, folder: Path, campay: SandboxServer, checkout: Path, postgres: Postgres | None) -> None:
         self._postgres = postgres
-        # A gateway on PostgreSQL refuses the sandbox that stands in for Campay.
+        # A gateway on PostgreSQL normally rejects the Campay sandbox.
         self._launcher = FAULTS / "sandbox_launcher.py" if postgres else None
         database = postgres.fresh_database() if postgres else None
         shop = {"payments_tiers": json.dumps([FOR_EVER, MONTHLY]), **campay.variables()}
@@ -72,10 +73,10 @@ class Drive:
         self.cluster.checkout = checkout
         self.web_port = int(str(self.cluster.settings["web_port"]))
         self._metrics_ports = {box: free_port() for box in BOXES}
-        # This is when somebody last tried a voucher that was not theirs.
+        # When someone last tried a voucher that wasn't theirs.
         self.guessed_at_s = 0.0
         self._passed_s = 0.0
-        # For each rate limit, this is when it will have forgotten all calls so far.
+        # For each rate limit, the time when all calls made so far will have stopped counting against it.
         self._forgotten_at_s: dict[str, float] = {}
         self._proved_at_s: dict[str, float] = {}
         self._admin_key = ""
@@ -89,42 +90,42 @@ class Drive:
         self.cluster.close()
 
     def await_log(self) -> None:
-        """Wait until the change log has reached the boxes."""
+        """Wait until the change log has reached the nodes."""
         if self.cluster.checkout == ROOT:
             self.cluster.run_round("backups", "change log")
             return
-        # Earlier releases have no named rounds, but write their journal within a few ordinary ones.
+        # Earlier releases have no named maintenance runs, but they write their journal within a few ordinary runs.
         for _ in range(4):
             self.advance()
 
     def await_backup_and_log(self) -> None:
-        """Wait for the backup, the segment and the copies of them that are due or being written."""
-        # Earlier releases have no named rounds.
+        """Wait for any backup, change log segment or copy of either that is due or in progress."""
+        # Earlier releases have no named maintenance runs.
         if self.cluster.checkout == ROOT:
             self.cluster.run_round("backups", "change log", "backup copies")
 
     def replace_server(self) -> None:
-        """Kill the gateway, delete its database, and start an empty one with the same secrets."""
+        """Kill the gateway, delete its database, and start an empty gateway with the same secrets."""
         self.cluster.kill_gateway()
         for path in self.cluster.data.glob("metadata.sqlite3*"):
             path.unlink()
         if self._postgres:
             self._postgres.drop(self.cluster.database)
             self.cluster.database = self._postgres.fresh_database()
-            # This gives the new database the moved clock.
+            # Apply the moved clock to the new database.
             self.cluster.jump(0)
         self.start_gateway()
 
     def take_snapshot(self) -> DatabaseSnapshot:
-        """Kill the gateway, and copy its database. `boot_from` or `start_gateway` must follow."""
+        """Kill the gateway and copy its database. Call `boot_from` or `start_gateway` afterwards."""
         self.cluster.kill_gateway()
         return DatabaseSnapshot(self.cluster, self._postgres)
 
     def boot_from(self, snapshot: DatabaseSnapshot) -> None:
-        """Kill the gateway, and start it with the database of a snapshot."""
+        """Kill the gateway and restart it with the database from a snapshot."""
         self.cluster.kill_gateway()
         snapshot.put_back()
-        # This gives the database the present moved clock.
+        # Apply the current moved clock to the restored database.
         self.cluster.jump(0)
         self.start_gateway()
 
@@ -136,14 +137,14 @@ class Drive:
         return {concern.coded.code for concern in self.operate("GetSystemStatus").concerns}
 
     def restart_gateway(self, **settings: object) -> None:
-        """Restart the gateway with these settings beside the usual ones."""
+        """Restart the gateway with these settings in addition to the usual ones."""
         self.cluster.stop_gateway()
         self.cluster.start_gateway(self._launcher, **settings)
         self.advance()
 
     @contextmanager
     def second_gateway(self) -> Iterator[int]:
-        """Run another gateway on the same PostgreSQL for a while, and yield its web port."""
+        """Temporarily run a second gateway on the same PostgreSQL database, and yield its web port."""
         web_port = free_port()
         gateway = self.cluster.start_second_gateway(web_port=web_port, http_port=0)
         try:
@@ -154,11 +155,11 @@ class Drive:
     # Calls
 
     def call(self, user: User, method: str, **fields: Any) -> Any:
-        """Call an RPC by its name, with a user's session."""
+        """Call an RPC by name, using a user's session."""
         return self._call(method, session_token=user.token, **fields)
 
     def operate(self, method: str, **fields: Any) -> Any:
-        """Call an RPC by its name, with the operator's key."""
+        """Call an RPC by name, using the admin key."""
         return self._call(method, admin_key=self._admin_key, **fields)
 
     def _call(self, method: str, **fields: Any) -> Any:
@@ -182,13 +183,15 @@ class Drive:
         return _request(self.web_port, verb, target, body, named)
 
     def new_browser(self) -> str:
-        """Return the cookie by which the gateway tells a new browser from the others at this address."""
+        """Return a new cookie, which the gateway uses to tell apart browsers at the same IP address."""
         with closing(HTTPConnection(HOST, self.web_port, timeout=CALL_S)) as connection:
             connection.request("GET", "/")
             return connection.getresponse().headers["Set-Cookie"].partition(";")[0]
 
     def prove(self, email: str) -> str:
-        """Return a verification token. An address gets no second code within RESEND_S."""
+        """Return a verification token.
+        An address can't get a second code within `RESEND_S`, so advance the clock first if needed.
+        """
         if self.now_s < self._proved_at_s.get(email, 0) + RESEND_S:
             self.advance(RESEND_S)
         self._pace(email, CODES_PER_HOUR)
@@ -197,15 +200,18 @@ class Drive:
         return token
 
     def pace_payment(self) -> None:
-        """Let time pass until the rate limit allows another payment. All histories pay with the same numbers."""
+        """Advance the clock until another payment is allowed. All histories pay from the same phone numbers."""
         self._pace("payments", PAYMENTS_PER_HOUR)
 
     def _pace(self, subject: str, per_hour: int) -> None:
-        """Let time pass until a limit allows another call. It allows an hour's calls at once, and then spaces them."""
+        """Advance the clock until a rate limit allows another call.
+
+        The limit allows a burst of one hour's calls, then spaces calls evenly.
+        """
         interval_s = 3600 / per_hour
         forgotten_at_s = max(self._forgotten_at_s.get(subject, 0), self.now_s) + interval_s
         self._forgotten_at_s[subject] = forgotten_at_s
-        # One call of the burst stays unused, because the gateway reads the clock a moment later.
+        # Leave one call of the burst unused, because the gateway reads the clock slightly later.
         allowed_at_s = forgotten_at_s - (per_hour - 1) * interval_s
         if allowed_at_s > self.now_s:
             self.advance(max(ROUND_S, allowed_at_s - self.now_s))
@@ -224,7 +230,7 @@ class Drive:
     def has_account(self, email: str) -> bool:
         return any(user.email == email for user in self.operate("ListAllUsers").users)
 
-    # Boxes
+    # Nodes
 
     @property
     def awake(self) -> list[str]:
@@ -240,7 +246,7 @@ class Drive:
         return {node.node_id: node for node in self.operate("ListAllNodes").nodes}
 
     def calls_at(self, box: str) -> dict[str, float]:
-        """Return how many calls of each method a box has answered since its start."""
+        """Return the number of requests that a node has served since it started, by method."""
         _, text = _request(self._metrics_ports[box], "GET", "/metrics", None, {})
         counters = [line for line in text.decode().splitlines() if line.startswith("cloudgrpc_requests_total")]
         calls: dict[str, float] = {}
@@ -257,21 +263,22 @@ class Drive:
         return time.time() + self._passed_s
 
     def advance(self, seconds: float = ROUND_S) -> None:
-        """Let time pass, and wait for the heartbeats that are then due, so that no running box seems silent."""
+        """Advance the clock, then wait for heartbeats so that no running node appears unresponsive."""
         moved_at_s = self.now_s + seconds
         self._passed_s += seconds
         self.cluster.advance(seconds)
 
         def have_all_reported() -> bool:
             boxes = self.boxes()
-            # The extra second is a tolerance. A heartbeat from before the move is at least a round older.
+            # Allow one second of tolerance. A heartbeat sent before the clock moved is at least one maintenance
+            # interval older.
             max_age_s = self.now_s - moved_at_s + 1
             return all(box in boxes and boxes[box].heartbeat_age_s <= max_age_s for box in self.awake)
 
         self.cluster.wait(have_all_reported, what="a heartbeat of every running box")
 
     def eventually(self, condition: Callable[[], object], promise: str) -> None:
-        """Let rounds of the maintenance pass until a condition holds. Raises: Finding."""
+        """Advance the clock one maintenance run at a time until a condition is true. Raises: Finding."""
         for _ in range(MAX_ROUNDS):
             if condition():
                 return

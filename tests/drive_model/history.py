@@ -1,4 +1,4 @@
-"""Give the steps of one history what they share: the drive, its model, the dice, and the record of what was done."""
+"""State shared by the steps of one history: the cluster, its model, the random number generator and the step log."""
 
 from __future__ import annotations
 
@@ -23,30 +23,35 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 PEOPLE = ("ada", "ben", "cleo")
-NAMES = ("a", "b", "c", "d")  # few, so that they clash
+NAMES = ("a", "b", "c", "d")  # only a few, so that names collide
 SMALLEST_BYTES = 100
 
-# The first person is the busiest, and the second one's drive is soon full.
+# The first user is the most active, and the second user's drive fills up quickly.
 ACTIVITY = (6, 2, 1)
 BASE_QUOTA_BYTES = (1_000_000, 1_000, 1_000_000)
 
-# No history stays this close before a deadline, because the checks and the real time move the clock too.
+# A history never stops this close before a deadline, because the checks and real time also advance the clock.
 DEADLINE_MARGIN_S = HOUR_S
 
-# The model and the gateway read the clock at different moments of a call, so their deadlines may differ by this much.
+# The maximum difference between the model's deadlines and the gateway's, which read the clock at different points in a
+# call.
 DEADLINE_ERROR_S = 60
 
-# After a pause of this length, the unused sessions may have expired.
+# The length of a pause after which unused sessions may have expired.
 SIGN_IN_AFTER_S = 20 * DAY_S
 
 
 class Impossible(Exception):
-    """A step cannot be taken in the present state, and has changed nothing."""
+    """The step can't be taken in the current state, and hasn't changed anything."""
 
 
 @dataclass(frozen=True)
 class Step:
-    """`weight`: how often the step is drawn. `focused_weight`: the same in a history that focuses on its topic."""
+    """A step that a history can take.
+
+    `weight` sets how often the step is chosen. `focused_weight` is used instead in a history that focuses on the step's
+    topic.
+    """
 
     take: Callable[[History], None]
     weight: float
@@ -54,13 +59,13 @@ class Step:
 
 
 def step(weight: float, focused: float | None = None) -> Callable[[Callable[[History], None]], Step]:
-    """Declare a step. It announces its action with `say`, calls the drive, updates the model, and calls `check`."""
+    """Declare a step, which logs its action with `say`, calls the server, updates the model and calls `check`."""
     return lambda take: Step(take, weight, 4 * weight if focused is None else focused)
 
 
 @dataclass(frozen=True)
 class Moment:
-    """A time just after a step, and each person's tree then."""
+    """A point in time just after a step, and each user's tree at that time."""
 
     step_number: int
     at_s: float
@@ -76,7 +81,7 @@ class History:
         self.users: dict[str, User] = {}
         self.said: list[str] = []
         self.moments: list[Moment] = []
-        self.memory: dict[str, Any] = {}  # what a topic keeps between its steps
+        self.memory: dict[str, Any] = {}  # state that a topic keeps between its steps
         self._serials = itertools.count(1)
         self._sizes = itertools.count(SMALLEST_BYTES)
         self._people = [""] * len(PEOPLE)
@@ -84,23 +89,25 @@ class History:
         prober = self._enrol("prober", max(BASE_QUOTA_BYTES))
         self.invariants = Invariants(self.model, drive, self.users, prober, random.Random(seed))
 
-    # The record
+    # Step log
 
     def say(self, words: str) -> None:
-        """Begin a step. Each line of the record counts as one step."""
+        """Start a step by adding a line to the log. Each line counts as one step."""
         self.said.append(words)
 
     def add_words(self, words: str) -> None:
-        """Continue the line of the current step."""
+        """Append text to the current step's log line."""
         self.said[-1] += words
 
     def check(self, *, is_giving: bool = True, is_full: bool = False, outcome: Outcome | None = None) -> None:
-        """End a step, and check the invariants.
+        """Finish a step and check the invariants.
 
-        `is_giving`: whether the owner means to give what their shares and links now cover. It is False where the drive
-        chooses the places, as in a rewind. `is_full`: examine everything instead of samples. `outcome`: of a rewind.
+        `is_giving`: whether the owner intends to give access to everything that their shares and links now cover. It's
+        False when the server decides where entries go, as in a rewind. `is_full`: check everything instead of samples.
+        `outcome`: the outcome of a rewind.
         """
-        # The protocol rounds times down to milliseconds, so a moment after this step must lie in a later one.
+        # The protocol rounds times down to milliseconds, so the timestamp after this step must fall in a later
+        # millisecond.
         time.sleep(0.001)
         self.model.now_s = self.drive.now_s
         if is_giving:
@@ -110,25 +117,25 @@ class History:
         self.invariants.check(is_full=is_full, outcome=outcome)
 
     def check_after_time(self) -> None:
-        """End a step in which time has passed."""
+        """Finish a step that advanced the clock, and check the invariants."""
         self.model.now_s = self.drive.now_s
         self.invariants.check(is_full=True, has_time_passed=True)
 
     # Choices
 
     def pick(self, choices: Sequence[T]) -> T:
-        """Choose one at random. Raises: Impossible, if there is none."""
+        """Return a random choice. Raises: Impossible, if there are no choices."""
         if not choices:
             raise Impossible
         return self.dice.choice(choices)
 
     def need(self, condition: object) -> None:
-        """Skip the step unless the condition holds. Call this before the step changes anything."""
+        """Skip the step unless the condition is true. Call this before the step changes anything."""
         if not condition:
             raise Impossible
 
     def owner(self) -> str:
-        """Choose somebody who can sign in."""
+        """Choose a user who can sign in."""
         (name,) = self.dice.choices(self._people, ACTIVITY)
         self.need(self.model.accounts[name].is_active)
         return name
@@ -137,13 +144,13 @@ class History:
         return self.pick([name for name in self.model.active() if name != owner])
 
     def given_entry(self, owner: str) -> Entry:
-        """Choose something to give to others. Folders are likelier, because more can happen to them."""
+        """Choose an entry to share. Folders are more likely to be chosen, because more can happen to them."""
         entries = self.model.live(owner)
         folders = [entry for entry in entries if entry.is_folder]
         return self.pick([*entries, *folders, *folders])
 
     def writer_in(self, owner: str, folder_id: str) -> str:
-        """Choose the owner of a folder, or a member who may change it."""
+        """Choose the owner of a folder, or a member who can edit it."""
         folder = self.model.entries.get(folder_id)
         members = [name for name in self.model.accounts if folder and self._may_write(name, folder)]
         return self.pick([owner, *members])
@@ -153,12 +160,12 @@ class History:
         return any(share.may_write and share.way is Way.SHARE and not share.is_lost for share in shares)
 
     def free_name(self, owner: str, folder_id: str, ending: str) -> str:
-        """Choose a name for a file with this ending, or for a folder if that is ""."""
+        """Choose an unused name for a file with this extension, or for a folder if the extension is ""."""
         names = [name + ending if ending else name.upper() for name in NAMES]
         return self.pick([name for name in names if self.model.child(owner, folder_id, name) is None])
 
     def new_content(self) -> bytes:
-        """Return random bytes of a size that no other content of this history has. They begin as a BMP does."""
+        """Return random bytes with a size that is unique in this history, starting with the BMP signature."""
         return b"BM" + self.dice.randbytes(next(self._sizes))
 
     def serial(self) -> int:
@@ -170,7 +177,7 @@ class History:
         return self.drive.call(self.users[name], method, **fields)
 
     def attempt(self, action: Callable[[], T], *allowed: grpc.StatusCode) -> T | None:
-        """Return the result of a call, or None if it was refused with one of the allowed statuses."""
+        """Return the result of a call, or None if it was rejected with one of the allowed statuses."""
         try:
             return action()
         except grpc.RpcError as error:
@@ -186,15 +193,15 @@ class History:
         return grant
 
     def grants(self, *ways: Way) -> list[Grant]:
-        """Return the grants that still exist, of people who can sign in."""
+        """Return the grants that still exist and whose owners can sign in."""
         active = self.model.active()
         kept = [one for one in self.model.grants if one.entry_id in self.model.entries and one.owner in active]
         return [one for one in kept if one.way in ways and not one.is_ended and not one.is_lost]
 
-    # People
+    # Users
 
     def enrol_newcomers(self) -> None:
-        """Enrol a newcomer for each person who is missing."""
+        """Enrol a new user in place of each one who is missing."""
         for index, first_name in enumerate(PEOPLE):
             if self._people[index] not in self.model.accounts:
                 name = f"{first_name}{self.serial()}" if self._people[index] else first_name
@@ -216,7 +223,7 @@ class History:
     # Time
 
     def pass_time(self, seconds: float) -> None:
-        """Let at least this much time pass, and wait for what the drive must then delete or end."""
+        """Advance the clock by at least `seconds`, and wait for the deletions and expiries that are then due."""
         target_s = self.drive.now_s + seconds
         for deadline_s in sorted(self.model.deadlines_s()):
             if target_s - DEADLINE_ERROR_S < deadline_s < target_s + DEADLINE_MARGIN_S:
@@ -238,7 +245,7 @@ class History:
         self.enrol_newcomers()
 
     def await_expiries(self) -> None:
-        """Wait until the old trash is gone, and each quota has followed its purchases."""
+        """Wait until expired trash has been deleted and each quota matches the user's purchases."""
         for name in self.model.accounts:
             for entry in self.model.expired_trash(name):
                 self.model.purge(entry)

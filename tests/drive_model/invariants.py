@@ -1,8 +1,8 @@
-"""Check the six promises that hold across all features. docs/developing/architecture.md states them.
+"""Check the six invariants that hold across all features, as listed in docs/developing/architecture.md.
 
-`Invariants.check` runs after each step. To be quick, it examines only what has changed in the model. It always reads
-a new version back, and always tries what somebody has just lost or is being denied. It only samples the listings and
-counters, because an error in them stays until the next look. A full check examines everything.
+`Invariants.check` runs after each step. For speed, it only checks what has changed in the model. It always reads back a
+new version, and always tries any access that someone has just lost or is being denied. Listings and counters are only
+sampled, because an error in them persists until the next check. A full check covers everything.
 """
 
 from __future__ import annotations
@@ -28,14 +28,15 @@ if TYPE_CHECKING:
     from drive_model.trees import Change
     from support.clients.grpc_user import User
 
-# These are the chances that a check which may wait runs after this step.
+# The probabilities of running a non-urgent check after a step.
 SOMETIMES = 0.125
 RARELY = 0.01
 
 WRITE_QUORUM = 2
 WEEK_S = 7 * DAY_S
 
-# An idle box is asked for a proof every five minutes at most, so some of these windows must be free of chunk traffic.
+# An idle node is asked for a storage proof at most every five minutes, so some of these windows must have no chunk
+# traffic.
 WINDOW_S = 70
 MAX_WINDOWS = 30
 CHUNK_CALLS = ("StoreChunk", "RetrieveChunk", "CopyChunk")
@@ -43,7 +44,7 @@ CHUNK_CALLS = ("StoreChunk", "RetrieveChunk", "CopyChunk")
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a preview announced, and what then happened."""
+    """The changes that a preview announced, and the changes that actually happened."""
 
     announced: Sequence[pb.RewindChange]
     happened: Sequence[Change]
@@ -55,7 +56,10 @@ def require(condition: object, invariant: int, words: str) -> None:
 
 
 class Invariants:
-    """`users`: the sessions of the model's accounts, by name. `prober`: an account that only tries uploads."""
+    """Checks a running cluster against the model.
+
+    `users` maps the model's account names to their sessions. `prober` is an account used only for test uploads.
+    """
 
     def __init__(self, model: Model, drive: Drive, users: dict[str, User], prober: User, dice: random.Random) -> None:
         self._model = model
@@ -63,16 +67,16 @@ class Invariants:
         self._users = users
         self.prober = prober
         self._dice = dice
-        self._checked: dict[object, object] = {}  # the model's state of each subject at its last check
-        self._readable: dict[int, set[str]] = {}  # the IDs of the files that each grant gave at the last check
+        self._checked: dict[object, object] = {}  # each subject's model state at its last check
+        self._readable: dict[int, set[str]] = {}  # file IDs readable through each grant at the last check
         self._is_full = False
         self._holders = self._chunk_holders()
         self._copied_at_s: dict[str, list[float]] = {}  # by chunk ID
-        self._outages_at_s: dict[str, float] = {}  # the latest of each cause
+        self._outages_at_s: dict[str, float] = {}  # the latest outage for each cause
         self.deliveries = Counter[str]()  # by route
 
     def check(self, *, is_full: bool = False, has_time_passed: bool = False, outcome: Outcome | None = None) -> None:
-        """Raises: Finding."""
+        """Check the invariants after a step. Raises: Finding."""
         self._is_full = is_full
         if outcome:
             self.previews_come_true(outcome)
@@ -87,10 +91,10 @@ class Invariants:
             self.uploads_work()
 
     def _is_due(self, subject: object, state: object, chance: float = 1) -> bool:
-        """Return whether to examine a subject now, and if so, record it as examined.
+        """Return whether a subject should be checked now, and if so, record it as checked.
 
-        `state`: what the model expects of it. If that has changed since the last examination, the subject is due with
-        this chance. In a full check, every subject is due.
+        `state` is what the model expects of the subject. If it has changed since the last check, the subject is due
+        with probability `chance`. In a full check, every subject is due.
         """
         has_changed = subject not in self._checked or self._checked[subject] != state
         if self._is_full or (has_changed and self._dice.random() < chance):
@@ -98,7 +102,7 @@ class Invariants:
             return True
         return False
 
-    # 1. Each confirmed version can be read, unless a named rule has deleted it.
+    # 1. Every confirmed version can be read, unless a documented rule has deleted it.
 
     def confirmed_versions_can_be_read(self, owner: str) -> None:
         user = self._users[owner]
@@ -112,7 +116,7 @@ class Invariants:
                     content = routes.download(self._drive, user, file, version.number)
                     require(content == version.content, 1, f"version {version.number} of {self._name(file)} is lost")
 
-    # 2. Nobody can read what its owner has not given to them, by any route.
+    # 2. No one can read a file, by any route, unless its owner has given them access.
 
     def only_what_was_given_can_be_read(self) -> None:
         self.check_strangers(is_full=self._is_full)
@@ -122,7 +126,7 @@ class Invariants:
                     self._check_other_person(reader, file)
 
     def check_strangers(self, *, is_full: bool) -> None:
-        """Try the links and the players' addresses. This needs no session."""
+        """Check what visitors can read through links and media player URLs. No session is needed."""
         self._is_full = is_full
         for grant in self._model.grants:
             if not grant.is_for_member:
@@ -136,7 +140,8 @@ class Invariants:
         allowed_ids = {file.entry_id for file in allowed}
         has_lost = not self._readable.get(grant.number, set()) <= allowed_ids
         self._readable[grant.number] = allowed_ids
-        # What a closed grant lost was tried when it closed. Its later files are only sampled.
+        # Files that an inactive grant used to expose were checked when it became inactive. Files added later are only
+        # sampled.
         chance = 1 if model.is_open(grant) else RARELY
         is_denied = withheld and self._is_due(("withheld", grant.number), {file.content for file in withheld}, chance)
         is_sampled = self._is_due(("allowed", grant.number), {file.content for file in allowed}, RARELY)
@@ -157,7 +162,7 @@ class Invariants:
         is_outsider = not any(map(model.is_open, shares)) and not model.was_given(reader, file)
         if is_outsider and not self._is_drawn_as_outsider(reader, file):
             return
-        # Without a share, the newest version stands for all.
+        # Without a share, checking the latest version is enough.
         for version in file.versions if shares else file.versions[-1:]:
             is_allowed = any(model.may_read(share, file, version.content) for share in shares)
             subject = (reader, file.entry_id, version.number)
@@ -172,12 +177,15 @@ class Invariants:
                 self.deliveries[route.__name__] += 1
 
     def _is_drawn_as_outsider(self, reader: str, file: Entry) -> bool:
-        """Return whether somebody who never had access tries a file. That is decided once for each of its places."""
+        """Randomly decide whether a user who never had access tries to read a file.
+
+        The decision is made once each time the file changes folder or enters or leaves the trash.
+        """
         place = (file.parent_id, file.trashed_at_s)
         return self._is_due(("outsider", reader, file.entry_id), place) and self._dice.random() < SOMETIMES / 2
 
     def timelines_leave_out_what_is_hidden(self, owner: str) -> None:
-        """Compare the owner's timeline, and that of each folder which they share, whenever its photos change."""
+        """Check the photo timelines of the owner and their shared folders whenever the photos change."""
         model = self._model
         shares = [one for one in model.grants if one.owner == owner and one.way is Way.SHARE and not one.is_lost]
         views = [(owner, TOP_FOLDER, model.files(owner))]
@@ -199,7 +207,7 @@ class Invariants:
         months = self._drive.call(user, "ListPhotoMonths", folder_id=folder_id).months
         require(sum(month.count for month in months) == len(found), 3, f"{reader}'s months count other photos")
 
-    # 3. Counters equal their sums, and each payment counts once.
+    # 3. Counters match the totals they track, and each payment is counted once.
 
     def counters_equal_their_sums(self, owner: str) -> None:
         min_bytes, max_bytes = self._model.used_bytes(owner)
@@ -232,12 +240,12 @@ class Invariants:
             require(folder.total_bytes == total_bytes, 3, f"{self._name(entry)} shows {folder.total_bytes} bytes")
 
     def metadata_agree_with_the_boxes(self) -> None:
-        """Run the gateway's own check, which also sees the counters that no call shows."""
+        """Run the gateway's consistency check, which also covers counters that no RPC exposes."""
         reports = self._drive.operate("CheckCluster")
         faults = [f"{one.subject}: {one.message}" for one in reports if one.level in {"wrong", "lost"}]
         require(not faults, 3, f"the gateway's check found {faults}")
 
-    # 4. A preview is what then happens.
+    # 4. A preview matches what then happens.
 
     def previews_come_true(self, outcome: Outcome) -> None:
         announced = {(change.action, change.path) for change in outcome.announced if change.action in ACTIONS}
@@ -252,7 +260,10 @@ class Invariants:
     # 5. Without new writes, background traffic falls to its idle level.
 
     def note_outage(self, cause: str) -> None:
-        """Allow one more copy of each chunk within a week. Outages with the same cause, such as one box, count once."""
+        """Allow each chunk to be copied once more within a week.
+
+        Outages with the same cause, such as the same node, count only once.
+        """
         self._outages_at_s[cause] = self._model.now_s
 
     def background_traffic_falls_to_idle(self) -> None:
@@ -283,8 +294,8 @@ class Invariants:
         return sum(count for method, count in calls if method.startswith(CHUNK_CALLS))
 
     def _chunk_holders(self) -> dict[str, set[str]]:
-        """Return the boxes that have each chunk on their disks, including the pieces of backups."""
-        # If a backup were seen on its first box only, its arrival on the others would later count as copies.
+        """Return the nodes that have each chunk on disk, including backup pieces."""
+        # If a backup had only reached its first node, its arrival on the others would later be counted as copying.
         self._drive.await_backup_and_log()
         holders: dict[str, set[str]] = {}
         for box in BOXES:
@@ -292,10 +303,10 @@ class Invariants:
                 holders.setdefault(chunk_id, set()).add(box)
         return holders
 
-    # 6. Uploads work while enough honest boxes are online.
+    # 6. Uploads work as long as enough honest nodes are online.
 
     def uploads_work(self) -> None:
-        """Try an upload. The steps' own uploads must work too, unless their drive is full."""
+        """Make a test upload. Uploads made by the steps must succeed too, unless the drive is full."""
         awake = self._drive.awake
         if len(awake) < WRITE_QUORUM:
             return

@@ -1,4 +1,4 @@
-"""Compare the end of the change log on the boxes' disks with the database of the dead server, table by table."""
+"""Compare the latest change log state on the nodes' disks with the dead server's database, table by table."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 def compare_tables(cluster: Cluster) -> None:
-    """Only rows that are still marked as unsent may differ, such as those of the last heartbeats. Raises: Finding."""
+    """Check that the change log matches the database.
+
+    Only rows still marked as unsent, such as the latest heartbeats, may differ. Raises: Finding.
+    """
     logged = defaultdict(set)
     for part in list(parts_of(asyncio.run(_read_newest(cluster))))[1:]:
         logged[part.heading.table].update(map(tuple, part.rows))

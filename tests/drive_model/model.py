@@ -1,7 +1,7 @@
-"""Record what a drive has promised to its people, in plain data that imports nothing of the program.
+"""A model of what the server has promised its users, as plain data that imports nothing from the program.
 
-The model predicts no error codes and copies no algorithm. It knows who owns which bytes, whom they were given to, and
-what was paid. The numbers are those of the manual.
+The model doesn't predict error codes or duplicate any algorithm. It tracks who owns which content, who was given access
+to it, and what was paid for. The limits and durations come from the manual.
 """
 
 from __future__ import annotations
@@ -19,17 +19,21 @@ PLAYER_S = 8 * HOUR_S
 KEPT_VERSIONS = 10
 NEVER = float("inf")
 
-# Everybody names their own top folder by this ID.
+# The ID that every user uses for their own root folder.
 TOP_FOLDER = ""
 
-# A file keeps its ending, and so its kind. A BMP has no tags, so every link gives it unchanged.
+# A file's extension never changes, so neither does its type. A BMP has no metadata tags, so every link serves it
+# unchanged.
 PHOTO_ENDING = ".bmp"
 SIDE_FILE_ENDING = ".xmp"
 
 
 @dataclass
 class Version:
-    """A confirmed content of a file. `is_promised` becomes False when a named rule lets the drive delete it."""
+    """A confirmed version of a file.
+
+    `is_promised` becomes False once a documented rule allows the server to delete the version.
+    """
 
     number: int
     content: bytes
@@ -38,7 +42,10 @@ class Version:
 
 @dataclass
 class Entry:
-    """A file, or a folder if it has no versions. In the trash, `parent_id` is the folder that it was deleted from."""
+    """A file, or a folder if it has no versions.
+
+    For an entry in the trash, `parent_id` is the folder it was deleted from.
+    """
 
     entry_id: str
     owner: str
@@ -71,7 +78,7 @@ class Entry:
 
 @dataclass
 class Purchase:
-    """Storage that was paid for. It counts from `begins_at_s` until `ends_at_s`."""
+    """Purchased storage, valid from `begins_at_s` until `ends_at_s`."""
 
     payment_id: str
     storage_bytes: int
@@ -87,7 +94,7 @@ class Account:
     base_quota_bytes: int
     purchases: list[Purchase] = field(default_factory=list)
     is_disabled: bool = False
-    erased_at_s: float = NEVER  # set while it is closed
+    erased_at_s: float = NEVER  # set while the account is closed
     are_links_suspended: bool = False
 
     @property
@@ -96,7 +103,7 @@ class Account:
 
 
 class Way(Enum):
-    """How an owner gives something to others."""
+    """How an owner gives others access to an entry."""
 
     SHARE = "share"
     INVITATION = "share by invitation"
@@ -106,7 +113,7 @@ class Way(Enum):
 
 @dataclass(frozen=True)
 class Report:
-    """What a visitor saw when they reported a link. `names` lead from the link's entry to the file."""
+    """What a visitor saw when they reported a link. `names` is the path from the link's entry to the file."""
 
     file_id: str
     content: bytes
@@ -115,11 +122,11 @@ class Report:
 
 @dataclass
 class Grant:
-    """A right to read an entry.
+    """Permission to read an entry.
 
-    `reader`: a member's name, or else the address that strangers open. `handle`: the ID by which a link is ended.
-    `is_lost`: the grant is newer than a backup that was restored, so the drive may honour it but need not.
-    `may_be_suspended`, `is_suspended`: a recovery may have stopped this link, or must have.
+    `reader` is a member's name, or the URL that visitors open. `handle` is the ID used to disable a link. `is_lost`
+    means the grant is newer than a restored backup, so the server may or may not honour it. `may_be_suspended` means a
+    recovery may have suspended this link, and `is_suspended` means it must have.
     """
 
     number: int
@@ -151,10 +158,11 @@ class Grant:
 
 @dataclass
 class Model:
-    """What the drive has promised.
+    """Everything the server has promised its users.
 
-    `given`: each reader, file ID and content that an owner has ever meant to give. `blocked`: the contents that no
-    stranger may get. `suspect`: the contents that a takedown may keep from strangers, but need not.
+    `given` has every (reader, file ID, content) that an owner has ever intended to share. `blocked` has the contents
+    that visitors must never get. `suspect` has the contents that a takedown is allowed, but not required, to block for
+    visitors.
     """
 
     now_s: float
@@ -166,13 +174,13 @@ class Model:
     suspect: set[bytes] = field(default_factory=set)
 
     def active(self) -> list[str]:
-        """Return the people who can use their drive."""
+        """Return the names of the users whose accounts are active."""
         return [name for name, account in self.accounts.items() if account.is_active]
 
-    # The tree
+    # File tree
 
     def chain(self, entry: Entry) -> list[Entry]:
-        """Return the entry and the folders above it, up to the top folder or to the one that lies in the trash."""
+        """Return the entry and its ancestors, stopping below the root or at the first one that was trashed."""
         if entry.trashed_at_s is not None or entry.parent_id == TOP_FOLDER:
             return [entry]
         return [entry, *self.chain(self.entries[entry.parent_id])]
@@ -212,7 +220,7 @@ class Model:
         return [entry for entry in self.trash(owner) if (entry.trashed_at_s or 0) + TRASH_S <= self.now_s]
 
     def below(self, top: Entry) -> list[Entry]:
-        """Return the entry and everything in it."""
+        """Return the entry and all its descendants."""
         return [entry for entry in self.owned(top.owner) if self.is_within(entry, top.entry_id)]
 
     def child(self, owner: str, folder_id: str, name: str) -> Entry | None:
@@ -238,7 +246,7 @@ class Model:
         return account.base_quota_bytes + sum(one.storage_bytes for one in running if not one.is_refunded)
 
     def used_bytes(self, owner: str) -> tuple[int, int]:
-        """Return the least and the most that a drive uses. They differ by the versions that it may delete."""
+        """Return the minimum and maximum storage usage. The gap is the versions that the server may delete."""
         versions = [version for entry in self.owned(owner) for version in entry.versions]
         min_bytes = sum(len(version.content) for version in versions if version.is_promised)
         max_bytes = sum(len(version.content) for version in versions)
@@ -251,7 +259,7 @@ class Model:
     # Access
 
     def is_open(self, grant: Grant) -> bool:
-        """Return whether a grant may give anything now."""
+        """Return whether a grant currently allows any access."""
         owner = self.accounts.get(grant.owner)
         if owner is None or not owner.is_active:
             return False
@@ -262,7 +270,7 @@ class Model:
         return grant.way is Way.SHARE or not owner.are_links_suspended
 
     def covered(self, grant: Grant) -> list[Entry]:
-        """Return the files at or below a grant's entry, unless that is deleted."""
+        """Return the files at or below a grant's entry, or an empty list if that entry is deleted."""
         top = self.entries.get(grant.entry_id)
         if top is None or not self.is_live(top):
             return []
@@ -271,7 +279,7 @@ class Model:
     def take_down(self, link: Grant) -> None:
         """Record a takedown, which must block the reported content.
 
-        It may block the other versions of that file, and those of a file that has taken its address.
+        It may also block the file's other versions, and the versions of any file that now has the same URL.
         """
         assert link.reported
         link.is_taken_down = True
@@ -282,12 +290,12 @@ class Model:
                 self.suspect.update(version.content for version in file.versions)
 
     def names_below(self, link: Grant, file: Entry) -> tuple[str, ...]:
-        """Return the names that lead from a link's entry to a file that it covers."""
+        """Return the path components from a link's entry to a file that the link covers."""
         depth = len(self.chain(self.entries[link.entry_id]))
         return tuple(one.name for one in reversed(self.chain(file)))[depth:]
 
     def at_address(self, link: Grant, names: tuple[str, ...]) -> Entry | None:
-        """Return what these names lead to now, also if the link's folder is in the trash."""
+        """Return the entry now at this path below a link, even if the link's folder is in the trash."""
         entry = self.entries.get(link.entry_id)
         for name in names:
             if entry:
@@ -295,13 +303,13 @@ class Model:
         return entry
 
     def note_given(self) -> None:
-        """Record that the owners mean to give what their grants cover now."""
+        """Record that the owners intend to share everything their grants currently cover."""
         for grant in self.grants:
             if not grant.is_ended and not grant.is_taken_down and grant.ends_at_s > self.now_s:
                 self.given.update((grant.reader, file.entry_id, file.content) for file in self.covered(grant))
 
     def may_read(self, grant: Grant, file: Entry, content: bytes) -> bool:
-        """Return whether a grant that covers a file may give this version of it."""
+        """Return whether a grant that covers a file allows reading this version of it."""
         if not self.is_open(grant) or (grant.reader, file.entry_id, content) not in self.given:
             return False
         if grant.withholds(file) or (grant.way is not Way.SHARE and content in self.blocked):
@@ -312,14 +320,14 @@ class Model:
         return any((reader, file.entry_id, version.content) in self.given for version in file.versions)
 
     def shares_over(self, entry: Entry, member: str) -> list[Grant]:
-        """Return a member's shares of a live entry and of the folders above it, also those that are not open."""
+        """Return a member's shares of a live entry and its ancestors, including inactive shares."""
         theirs = [grant for grant in self.grants if grant.reader == member]
         return [grant for grant in theirs if self.is_live(entry) and self.is_within(entry, grant.entry_id)]
 
     # Time
 
     def deadlines_s(self) -> list[float]:
-        """Return the moments at which something ends."""
+        """Return the times at which grants, closed accounts, purchases and trashed entries expire."""
         return [
             *(grant.ends_at_s for grant in self.grants),
             *(account.erased_at_s for account in self.accounts.values()),

@@ -1,4 +1,4 @@
-"""Try the routes by which somebody can get a file's bytes. Each function returns what it got, and None if refused."""
+"""The routes for downloading a file's content. Each function returns what it received, or None if it was rejected."""
 
 from __future__ import annotations
 
@@ -44,14 +44,14 @@ MEMBER_ROUTES = (download, download_in_page)
 
 
 def visit_file(drive: Drive, model: Model, grant: Grant, file: Entry) -> bytes | None:
-    """Fetch one file as a stranger who has a link or a player's address."""
+    """Fetch one file as a visitor who has a link or a media player URL."""
     if grant.way is Way.PLAYER:
         return _get(drive, grant.reader)
     return _get(drive, f"{address_of(model, grant, file)}?download=1")
 
 
 def visit_all(drive: Drive, grant: Grant, *, is_folder: bool) -> list[bytes]:
-    """Fetch everything that a link or a player's address gives. A folder comes as an archive."""
+    """Fetch every file behind a link or a media player URL. A folder is downloaded as a ZIP archive."""
     body = _get(drive, grant.reader if grant.way is Way.PLAYER else f"{grant.reader}?download=1")
     if body is None:
         return []

@@ -1,8 +1,9 @@
-"""Draw random steps, history after history, and report a finding with the seed and the steps that led to it.
+"""Run histories of random steps, and report any failure with the seed and the steps that led to it.
 
-This is swarm testing: each history focuses on one topic, whose steps are then drawn more often. Costly steps have the
-weight 0, and run only there. A random second topic is favoured too, so that the rare steps of any two topics meet.
-Histories share a cluster for speed, but each has new people, so its seed alone repeats it.
+This is swarm testing: each history focuses on one topic, whose steps are picked more often. Expensive steps have weight
+0, so they only run when their topic is the focus. A random second topic is also favoured, so that rare steps from any
+two topics get combined. Histories share a cluster for speed, but each one has new users, so its seed is enough to
+reproduce it.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
 STEPS_PER_HISTORY = 150
 
-# Backups grow with the events of earlier histories, so the cluster is replaced now and then.
+# Events from earlier histories make the backups grow, so the cluster is replaced periodically.
 HISTORIES_PER_CLUSTER = 20
 
 
@@ -39,7 +40,7 @@ def find_topics() -> dict[str, list[Step]]:
 
 
 class Runner:
-    """`checkout`: the folder of the program under test."""
+    """Runs random histories against the program in the folder `checkout`."""
 
     def __init__(self, folder: Path, checkout: Path, postgres: Postgres | None = None) -> None:
         self._postgres = postgres
@@ -47,11 +48,11 @@ class Runner:
         self._checkout = checkout
         self.topics = find_topics()
         self.step_count = 0
-        self.taken = Counter[str]()  # by the step's name
+        self.taken = Counter[str]()  # by step name
         self.deliveries = Counter[str]()
 
     def run(self, first_seed: int, step_count: int) -> None:
-        """Run histories with consecutive seeds, until they have this many steps. Raises: Finding."""
+        """Run histories with consecutive seeds until they total at least `step_count` steps. Raises: Finding."""
         seed = first_seed
         while self.step_count < step_count:
             folder = self._folder / f"from-seed-{seed}"
@@ -97,7 +98,7 @@ class Runner:
 
 
 def _finish(history: History) -> None:
-    """Check everything, also by the gateway's own check, and leave the cluster whole and without accounts."""
+    """Run a full check and the gateway's consistency check, leaving all nodes running and no accounts."""
     drive = history.drive
     history.check(is_giving=False, is_full=True)
     drive.start_boxes(*(box for box in BOXES if box not in drive.awake))

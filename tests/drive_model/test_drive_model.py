@@ -1,7 +1,7 @@
-"""Run random histories of a whole drive against its model.
+"""Run random histories against a whole cluster, and compare the results with the model.
 
-In the environment, SEED is the first history's seed, and STEPS the minimum number of steps. CHECKOUT names the folder
-of another release of the program to test.
+Environment variables: SEED is the first history's seed, STEPS is the minimum number of steps, and CHECKOUT is the
+folder of a different release to test.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def run_histories(folder: Path, default_step_count: int) -> None:
     Runner(folder, Path(os.environ.get("CHECKOUT") or ROOT)).run(seed, step_count)
 
 
-# One test runs a history for every topic, which can exceed the usual limit on a busy machine.
+# This test runs a history for every topic, which can exceed the usual timeout on a busy machine.
 @pytest.mark.timeout(3600)
 def test_a_history_of_each_topic_keeps_the_invariants(tmp_path: Path) -> None:
     run_histories(tmp_path, len(find_topics()) * STEPS_PER_HISTORY)

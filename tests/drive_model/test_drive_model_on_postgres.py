@@ -1,4 +1,4 @@
-"""Run the histories that depend most on the database engine on PostgreSQL."""
+"""Use PostgreSQL to run the histories that depend most on the database engine."""
 
 from __future__ import annotations
 

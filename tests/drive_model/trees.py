@@ -1,6 +1,6 @@
-"""Describe the live files and folders of a drive in one form, whether the model or the gateway is asked.
+"""A common representation of a drive's live files and folders, built from either the model or the gateway.
 
-No two contents of a history have the same size, so a listing shows which content a file has.
+Every content in a history has a unique size, so a listing is enough to tell which content a file has.
 """
 
 from __future__ import annotations
@@ -38,9 +38,10 @@ ACTIONS = ("restored", "trashed", "moved", "reverted")
 
 @dataclass(frozen=True)
 class Change:
-    """One of ACTIONS that happened to an entry. `paths`: those by which a person would recognize the entry.
+    """A change to an entry, where `action` is one of `ACTIONS`.
 
-    `is_implied`: a preview need not name it, because the entry only follows its folder, or keeps its bytes.
+    `paths` are the paths a user would recognise the entry by. `is_implied` means a preview doesn't have to list the
+    change, because the entry only followed its folder or its content stayed the same.
     """
 
     action: str
@@ -83,14 +84,14 @@ def listed(drive: Drive, user: User) -> Tree:
 
 
 def difference(wanted: Tree, actual: Tree) -> str:
-    """Return the differences in words, or "" if there are none."""
+    """Describe the differences between two trees, or return "" if there are none."""
     missing = [f"lacks {item}" for key, item in wanted.items() if actual.get(key) != item]
     surplus = [f"has {item}" for key, item in actual.items() if wanted.get(key) != item]
     return ", ".join([*missing, *surplus])
 
 
 def changes(before: Tree, after: Tree, in_trash: Tree) -> list[Change]:
-    """Return what turns one tree into the other. `in_trash`: what lay in the trash before."""
+    """Return the changes that turn `before` into `after`. `in_trash` is what was in the trash beforehand."""
     found = []
     for entry_id, old in before.items():
         if entry_id not in after:

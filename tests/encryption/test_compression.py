@@ -1,4 +1,4 @@
-"""Compressed files take less of the nodes' disks, and nobody else notices."""
+"""Test that compression saves disk space on the nodes and is otherwise transparent."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ NOTE, BOOK = prose(20_000), prose(CHUNK + 100_000)
 
 @pytest.fixture
 def ada(anna: User) -> User:
-    """A user of a gateway that has seen that no older one runs."""
+    """Return a user, once the gateway has detected that no older gateway is running."""
     anna.cluster.wait(
         lambda: not anna.cluster.database or anna.cluster.rows("SELECT 1 FROM lease WHERE name LIKE 'z%'")
     )
@@ -51,7 +51,7 @@ def ada(anna: User) -> User:
 
 
 def on_disk(user: User, name: str) -> int:
-    """Return the bytes of one copy of a file on the nodes, after comparing them with the database."""
+    """Return the stored size of one copy of a file, after checking it against the database."""
     cluster, total = user.cluster, 0
     for chunk_id in cluster.chunks_of(user.resolve(f"/{name}").file.file_id):
         length = (cluster.node_folder(cluster.holders(chunk_id)[0]) / chunk_id[:2] / chunk_id).stat().st_size
@@ -94,7 +94,7 @@ def test_a_compressed_file_comes_down_by_every_way_and_in_ranges(ada: User) -> N
     notes = [one.file_id for one in ada.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
     request = pb.DownloadFilesRequest(session_token=ada.token, file_ids=notes)
     assert [one.content for one in ada.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
-    assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough to be read ahead
+    assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough files to trigger read-ahead
     for start, stop in ((0, 1), (MIB - 1, MIB + 1), (CHUNK - 3, CHUNK + 3), (len(BOOK) - 9, len(BOOK))):
         assert dav("GET", "/f/book", 206, Range=f"bytes={start}-{stop - 1}").content == BOOK[start:stop]
     assert Browser(ada).get(f"/files/{book}/book").content == BOOK
@@ -194,7 +194,7 @@ def test_nothing_is_compressed_while_an_older_gateway_runs(
         return on_disk(ada, "note") < len(NOTE)
 
     def is_plain_after_a_renewal() -> bool:
-        # A longer lease than a gateway takes would be ended as the work of a wrong clock.
+        # A lease longer than a gateway would take is treated as a clock error and expired.
         until_at = time.time_ns() // 1000 + lease_us(0)
         cluster.change(f"UPDATE lease SET until_at = {until_at} WHERE holder = 'old:1'")
         return not is_compressed()

@@ -34,7 +34,7 @@ FILM = MARKER * (CHUNK // len(MARKER) + 9)  # two chunks
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start two nodes, so that both hold every chunk. Closed accounts are deleted at once."""
+    """Start two nodes, so that both store every chunk. Closed accounts are deleted immediately."""
     settings = {**CALM, "upkeep_round_s": 0.3, "upkeep_closed_account_s": 0.01}
     return make_shared_cluster(nodes=2, capacity_gb=20, encryption_compress=False, **settings)
 
@@ -51,16 +51,16 @@ def restart_gateway(cluster: Cluster, **settings: object) -> None:
 
 
 def files_with(cluster: Cluster, words: bytes) -> list[Path]:
-    """Return all files of the gateway and the nodes that contain these bytes."""
+    """Return all the gateway and node files that contain the given bytes."""
     found = []
     for path in cluster.data.rglob("*"):
-        with suppress(FileNotFoundError):  # temporary files disappear meanwhile
+        with suppress(FileNotFoundError):  # temporary files can disappear during the scan
             found += [path] if path.is_file() and words in path.read_bytes() else []
     return found
 
 
 def refusal(user: User, file_id: str) -> tuple[bytes, str]:
-    """Start a download that must fail. Return the bytes that arrived before, and the error code."""
+    """Start a download that must fail. Return the bytes received before the failure, and the error code."""
     received = b""
     try:
         for piece in user.pieces(file_id):
@@ -71,7 +71,7 @@ def refusal(user: User, file_id: str) -> tuple[bytes, str]:
 
 
 def swap(cluster: Cluster, first: str, second: str) -> None:
-    """Swap the content of two chunks on every node, and their checksums in the metadata. No node can detect this."""
+    """Swap two chunks' contents on every node and their checksums in the database, so no node can detect it."""
     for node in NODES:
         files = cluster.chunk_files_and_pieces(node)
         one, other = (files[chunk_id].read_bytes() for chunk_id in (first, second))

@@ -1,4 +1,4 @@
-"""The words that tell operators how much of the stored data is encrypted."""
+"""Test the status text that tells admins how much of the stored data is encrypted."""
 
 from __future__ import annotations
 

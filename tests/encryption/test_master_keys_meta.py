@@ -1,4 +1,4 @@
-"""The master keys that operators see, the number of accounts that need each, and how gateways agree on one key."""
+"""Test the master keys shown to admins, how many accounts need each key, and how gateways agree on one."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def uses(database: Meta, keys: MasterKeys | None) -> list[KeyUse]:
 
 
 def test_a_key_that_nobody_needs_yet_is_told_too(database: Meta) -> None:
-    database.enroll()  # an account gets its key with its first encrypted content
+    database.enroll()  # an account has no key until it stores encrypted content
     assert uses(database, MasterKeys(OLD, "11111111")) == [KeyUse("11111111", 0, True, True)]
     assert uses(database, None) == []
 
@@ -92,7 +92,7 @@ def test_of_many_that_begin_at_once_one_key_is_the_clusters(database: Meta) -> N
     answers = database.race(
         [partial(claims.claim_master_key, frozenset({key_id}), key_id, is_beginning=True) for key_id in ids]
     )
-    if database.is_postgres:  # SQLite has only one gateway, which may use any key
+    if database.is_postgres:  # SQLite has only one gateway, which can use any key
         assert [type(each) for each in answers].count(type(None)) == 1
         assert [type(each) for each in answers].count(MasterKeyElsewhere) == 5
     assert claimed(database) in ids
@@ -104,12 +104,12 @@ def test_a_gateway_whose_key_was_never_used_and_that_is_gone_is_in_nobodys_way(d
     database.age("lease", "until_at", HOUR)
     begin(database, OTHER)
     assert claimed(database) == "22222222"
-    # If the first gateway returns, or was never gone, it cannot encrypt anything.
+    # If the first gateway comes back, or never really stopped, it can't encrypt anything.
     if database.is_postgres:
         with pytest.raises(MasterKeyElsewhere):
             give_key(database, ONE)
     with sealing_with(ONE):
-        asyncio.run(KeyRewrapping(database.database).round())  # finds no key that it could encrypt again
+        asyncio.run(KeyRewrapping(database.database).round())  # finds no key to rewrap
     assert claimed(database) == "22222222"
     give_key(database, OTHER)
     with pytest.raises(MasterKeyMissing):

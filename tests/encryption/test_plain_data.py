@@ -1,4 +1,4 @@
-"""Switch encryption on for stored files while users read them, and kill the gateway meanwhile."""
+"""Test turning on encryption for existing files while users read them, and killing the gateway partway through."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ Known = list[tuple["User", str, bytes]]
 
 @pytest.fixture
 def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start two nodes, which both hold every chunk. Frequent inventories soon find unused files."""
+    """Start two nodes that both store every chunk. Frequent inventories find unused files quickly."""
     return make_cluster(
         nodes=2,
         encryption_at_rest="false",
@@ -58,7 +58,7 @@ def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
 
 
 class Readers:
-    """Users who read all files again and again, and retry while the gateway is down."""
+    """Background users who keep downloading all the files, and retry while the gateway is down."""
 
     def __init__(self, cluster: Cluster, known: Known) -> None:
         self._cluster = cluster
@@ -110,7 +110,7 @@ def master_keys(data: Path) -> list[str]:
 
 
 def stored(cluster: Cluster) -> Known:
-    """Upload files of two users. Some of them share their chunks."""
+    """Upload files for two users. Some of the files share chunks."""
     alice, bob = cluster.enroll("alice@example.org"), cluster.enroll("bob@example.org")
     dice = random.Random(7)
     known: Known = []
@@ -136,7 +136,7 @@ def count(cluster: Cluster, query: str) -> int:
 def is_anywhere(cluster: Cluster, marker: bytes) -> bool:
     for node_id in NODES:
         for path in cluster.node_folder(node_id).rglob("*"):
-            with suppress(FileNotFoundError, IsADirectoryError):  # the file was deleted or renamed meanwhile
+            with suppress(FileNotFoundError, IsADirectoryError):  # deleted or renamed during the scan
                 if marker in path.read_bytes():
                     return True
     return False
@@ -158,7 +158,7 @@ def test_what_was_stored_plain_is_sealed_while_it_is_read_and_then_the_master_ke
     assert encryption(cluster)["at_rest"] is False
     old = cluster.chunks_of(known[-1][1])
     cluster.stop_gateway()
-    # Encrypt so slowly that it takes several seconds.
+    # Throttle encryption so that it takes several seconds.
     cluster.start_gateway(encryption_at_rest="true", encryption_background_mib_s=2.5)
     with Readers(cluster, known) as readers:
         cluster.wait(lambda: count(cluster, SEALED) >= 3, what="the first chunks sealed")
@@ -191,5 +191,5 @@ def test_what_was_stored_plain_is_sealed_while_it_is_read_and_then_the_master_ke
 
 
 def is_clean(cluster: Cluster) -> bool:
-    """Return whether the consistency check finds no unknown files. A crash may leave some until they are deleted."""
+    """Return whether the consistency check finds no unknown files, which a crash can leave behind for a while."""
     return "unreferenced file" not in admin(cluster, "check", "--verbose")

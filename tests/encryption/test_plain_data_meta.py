@@ -1,4 +1,4 @@
-"""Encrypting contents that were stored unencrypted: which key they get, when a chunk is replaced, and how races end."""
+"""Test encrypting existing unencrypted content: which key it gets, when a chunk is replaced, and race conditions."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def copy_to(database: Meta, person: Caller, file_id: str, name: str) -> str:
 
 
 def copy_of(database: Meta, alice: Caller, bob: Caller, file_id: str) -> str:
-    """Share a file of alice's with bob, copy it into his drive, and return the copy's id."""
+    """Share one of Alice's files with Bob, copy it to his drive, and return the copy's ID."""
     database.run(sharing.share, alice, file_id, bob.email, Terms("read", None))
     return copy_to(database, bob, file_id, "of hers")
 
@@ -101,7 +101,7 @@ def file_of(database: Meta, person: Caller, file_id: str, version: int = 0) -> d
 
 
 def mark(seal: Seal | None) -> bytes:
-    """Return bytes that are equal for two seals only if they have the same key."""
+    """Return a fingerprint that matches for two seals only if they use the same key."""
     assert seal is not None
     return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
 
@@ -189,7 +189,7 @@ def test_one_whose_master_key_is_missing_does_not_keep_others_waiting(
     put_plain(database, alice, "a", 10)
     put_plain(database, bob, "b", 10)
     with sealing_with(NEW_KEYS):
-        database.run(sealing.account_key, alice.account_id)  # encrypted with a master key that is missing afterwards
+        database.run(sealing.account_key, alice.account_id)  # wrapped with a master key that then goes missing
     database.sql("UPDATE cluster SET master_key_id = ''")
     outcomes = []
     for version_id in database.read(plain_data.versions, "", 100):
@@ -283,7 +283,7 @@ def test_a_sealed_chunk_takes_the_place_of_a_plain_one_in_all_files_at_once(
 
 
 def check_refused(database: Meta, one: Plain, sealed: Sealed, grace_us: int = HOUR) -> None:
-    """Check that the old chunk stays, and that every copy of the encrypted one is deleted."""
+    """Check that the swap is rejected, and that every copy of the encrypted chunk is marked for deletion."""
     assert not database.run(plain_data.swap, one, sealed, TWO, grace_us)
     assert database.unreferenced_at(sealed.chunk_id) is not None
     assert database.rows(f"SELECT * FROM extent WHERE chunk_id = '{sealed.chunk_id}'") == []
@@ -295,7 +295,7 @@ def check_refused(database: Meta, one: Plain, sealed: Sealed, grace_us: int = HO
 
 @pytest.fixture
 def one(database: Meta, alice: Caller) -> Plain:
-    """Return the only chunk of an unencrypted file that has its key already."""
+    """Return the only chunk of an unencrypted file that has already been given a key."""
     put_plain(database, alice, "a", 10)
     give_keys(database)
     (found,) = plain(database)
@@ -368,7 +368,7 @@ def test_a_file_that_an_inventory_saw_before_is_no_stray_any_more(database: Meta
 
 
 def test_what_a_crash_left_is_known_and_collected(database: Meta, one: Plain) -> None:
-    """The gateway was killed after it had recorded and sent the encrypted chunk, and before it replaced the old one."""
+    """Simulate killing the gateway after it records and sends the encrypted chunk, but before the swap."""
     sealed = send(database, one)
     assert database.compare("node1", one.chunk_id, sealed.chunk_id).unknown == 0
     database.age("stray", "first_seen_at", 2 * HOUR)
@@ -398,7 +398,7 @@ def test_copies_made_meanwhile_share_the_key_and_the_chunks(database: Meta, alic
         (one,) = plain(database)
         second = database.race([partial(plain_data.swap, one, send(database, one), TWO, HOUR), *copies()[2:]])
         assert not [one for one in second if isinstance(one, Exception)], second
-        for _ in range(3):  # repeated for copies made meanwhile in other drives
+        for _ in range(3):  # repeat for concurrent copies in other drives
             seal_all(database)
         assert not look(database).is_left
         check_whole(database)
@@ -453,7 +453,7 @@ def test_what_is_deleted_meanwhile_leaves_no_chunk_behind(database: Meta, alice:
 def test_a_sweep_releases_a_chunk_that_was_swapped_in_meanwhile(
     database: Meta, alice: Caller, one: Plain, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The chunk is replaced after the sweep has read which chunks the file has, and before it releases them."""
+    """The chunk is replaced after the sweep reads the file's chunk list, but before it releases the chunks."""
     version_id = database.read(plain_data.versions, "", 1) or [
         row.version_id for row in database.run(lambda: list(Version.select()))
     ]

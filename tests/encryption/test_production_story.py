@@ -1,4 +1,4 @@
-"""No disk holds a readable file, with the production defaults."""
+"""Test that no disk contains readable file content with the production defaults."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.story
 
 def test_no_file_of_nodes_cache_or_database_contains_the_uploaded_bytes(production):
     alice = production.enroll("alice@example.org")
-    # These bytes do not compress, so only encryption can hide them.
+    # This data is incompressible, so only encryption can hide it.
     letter = content(5000)
     file_id = alice.upload("letter.bin", letter).file_id
     assert alice.download(file_id) == letter

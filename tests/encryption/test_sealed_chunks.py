@@ -1,6 +1,6 @@
-"""Chunks are encrypted for nodes and decrypted to the same bytes.
+"""Test that chunks are encrypted for the nodes and decrypt to the original bytes.
 
-A chunk that cannot be decrypted is reported as damaged.
+A chunk that can't be decrypted is reported as corrupt.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def test_no_wrong_length_in_the_database_changes_the_codec_or_the_content() -> N
     for length in (len(packed.data) - TAG_BYTES, len(data) - 1, len(data) + 1, 5):
         with pytest.raises(ChunkCorrupt):
             opened(packed, length=length)
-    with pytest.raises(ChunkCorrupt):  # a file that is a zstd frame itself
+    with pytest.raises(ChunkCorrupt):  # a file that is itself a zstd frame
         opened(build_chunk(SEAL, ONE, 1, [compressed([data])]), length=len(data))
 
 

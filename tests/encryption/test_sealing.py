@@ -1,4 +1,4 @@
-"""Encrypted chunks, digests and keys can be decrypted only in their own place and with their own key."""
+"""Test that chunks, digests and keys can only be decrypted with the right key and in their original context."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ DIGEST = "blake3:" + "ab" * 32
 
 
 def keyring(**keys: int) -> Keyring:
-    """Create master keys that each repeat one byte. The first is in use."""
+    """Build a keyring in which each master key is one repeated byte. The first key is the current one."""
     return Keyring({key_id: bytes([byte]) * KEY_BYTES for key_id, byte in keys.items()}, next(iter(keys)))
 
 

@@ -1,7 +1,7 @@
-"""Keys that encrypt contents.
+"""Test the keys that encrypt file contents.
 
-An upload gets its key at its beginning. Copies share the key, which is encrypted for each owner and deleted with the
-account.
+An upload gets its key when it begins. Copies share that key, which is wrapped separately for each owner and deleted
+with the account.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ def file_of(database: Meta, person: Caller, file_id: str) -> descriptions.File:
 
 
 def mark(seal: Seal | None) -> bytes:
-    """Return bytes that are equal for two seals only if they have the same key."""
+    """Return a fingerprint that matches for two seals only if they use the same key."""
     assert seal is not None
     return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
 
@@ -281,7 +281,7 @@ def test_what_was_stored_plain_is_read_plain(database: Meta, alice: Caller) -> N
 
 
 def test_a_reader_who_came_before_the_key_gets_it_with_the_page_that_needs_it(database: Meta, alice: Caller) -> None:
-    """Chunks that were stored unencrypted are encrypted one by one, even while somebody reads the file."""
+    """Unencrypted chunks are encrypted one by one, even while someone is reading the file."""
     file_id = database.put(alice, "a", 10, 20)
     first, _ = database.chunks_of(file_id)
     database.sql(f"UPDATE chunk SET is_sealed = FALSE WHERE chunk_id = '{first}'")
@@ -313,7 +313,7 @@ def test_a_master_key_that_is_missing_is_named_wherever_it_is_needed(
             sealing.check_master_keys,
             partial(files.find_file, alice, file_id),
             partial(beginning.begin, new_id(), upload_request(alice, "b", 1), [], HOUR, LIMITS),
-            # A key for bob must not be created here, since the other gateways could not decrypt it.
+            # This must not create a key for Bob, because the other gateways couldn't decrypt it.
             partial(beginning.begin, new_id(), upload_request(bob, "b", 1), [], HOUR, LIMITS),
         ):
             with pytest.raises(MasterKeyMissing, match=MASTER_KEYS.current):
@@ -448,13 +448,13 @@ def test_an_unfinished_upload_whose_key_is_damaged_hides_no_other_and_can_be_end
     assert [one.upload_id for one in database.read(upload_sessions.page, alice, "", 10, 1)] == [other]
 
 
-# Number of statements
+# Number of SQL statements
 
 
 def test_a_sealed_file_takes_not_one_statement_more_than_a_plain_one(
     database: Meta, alice: Caller, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """An account's first file needs two more, to check that the master key is the cluster's."""
+    """An account's first file needs two extra statements, to check that the master key is the cluster's."""
     database.run(sealing.claim)
 
     def statements(name: str, *, is_sealed: bool) -> int:

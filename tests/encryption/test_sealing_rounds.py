@@ -1,6 +1,6 @@
-"""Background rounds encrypt old contents, and encrypt keys again with a new master key.
+"""Test the background jobs that encrypt existing content and rewrap keys with a new master key.
 
-A crash between any two steps does no harm. The nodes are in memory.
+A crash between any two steps must be harmless. These tests use in-memory nodes.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ BOTH_KEYS = MasterKeys({**SECOND_KEYS.keys, **MASTER_KEYS.keys}, "0b0b0b0b")
 
 
 class Killed(Exception):
-    """Simulates the end of the gateway's process."""
+    """Simulates the gateway process being killed."""
 
 
 class Mortal:
@@ -66,7 +66,7 @@ def gateway(database: Meta, stores: dict[str, FakeNode]) -> Gateway:
 
 
 def film(gateway: Gateway, alice: Caller) -> str:
-    """Store the film without encryption, and return its id."""
+    """Store the film unencrypted, and return its file ID."""
     with sealing_with(None):
         return asyncio.run(stored_film(gateway, alice)).file_id
 
@@ -111,7 +111,7 @@ def test_a_film_is_sealed_and_reads_as_before_also_for_who_began_before(
         reading = asyncio.create_task(downloaded(gateway, alice, file_id))
         await until(lambda: gateway.reads >= 3)
         for store in stores.values():
-            store.held_reads.clear()  # other readers do not wait
+            store.held_reads.clear()  # don't block other readers
         await sealer(database.database, gateway.nodes).round()
         held.set()
         return await reading
@@ -123,7 +123,7 @@ def test_a_film_is_sealed_and_reads_as_before_also_for_who_began_before(
     assert not is_readable(stores, new)
     assert asyncio.run(downloaded(gateway, alice, file_id)) == FILM
     assert not left(database)
-    seal(database, gateway)  # finds nothing to encrypt, and records the end
+    seal(database, gateway)  # finds nothing to encrypt, and records completion
     assert (database.events("sealing.begun"), database.events("sealing.done")) == (1, 1)
     assert database.chunks_of(file_id) == new
     database.check_books(alice)
@@ -189,14 +189,14 @@ def test_a_chunk_that_cannot_be_read_now_does_not_keep_the_others_waiting(
     assert set(database.chunks_of(file_id)) & set(old) == {first}
     for name, chunk in held.items():
         stores[name].chunks[first] = chunk
-    database.sql("UPDATE copy SET state = 'good'")  # as after the copies were checked again
+    database.sql("UPDATE copy SET state = 'good'")  # as if the copies had been checked again
     seal(database, gateway)
     assert not set(database.chunks_of(file_id)) & set(old)
     assert asyncio.run(downloaded(gateway, alice, file_id)) == FILM
 
 
 def test_nodes_that_are_nearly_full_are_left_to_people(database: Meta, alice: Caller, gateway: Gateway) -> None:
-    """A replaced chunk stays on its nodes for the grace period. Encrypting everything could therefore fill them."""
+    """A replaced chunk stays on its nodes for the grace period, so encrypting everything could fill them up."""
     file_id = film(gateway, alice)
     old = database.chunks_of(file_id)
     database.sql("UPDATE node SET used_bytes = capacity_bytes * 91 / 100")
@@ -213,7 +213,7 @@ def test_nodes_that_are_nearly_full_are_left_to_people(database: Meta, alice: Ca
 def test_nothing_is_sent_where_fewer_nodes_have_space_than_the_old_copies_are_on(
     database: Meta, alice: Caller, gateway: Gateway
 ) -> None:
-    """With fewer copies, the encrypted chunk could not replace the old one, and would be sent again in every round."""
+    """With fewer copies, the encrypted chunk couldn't replace the old one and would be resent on every run."""
     gateway.nodes.settings = config.Cluster(offline_after_s=3600, write_quorum=1)
     file_id = film(gateway, alice)
     old = database.chunks_of(file_id)

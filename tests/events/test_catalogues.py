@@ -1,4 +1,4 @@
-"""The words of events, notices and payment reasons, in English and in French."""
+"""Test the English and French text of events, notifications and payment reasons."""
 
 from __future__ import annotations
 

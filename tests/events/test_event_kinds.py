@@ -1,4 +1,4 @@
-"""The table of event kinds holds every kind that the code records, and no other."""
+"""Test that the table of event kinds lists exactly the kinds that the code records."""
 
 from __future__ import annotations
 

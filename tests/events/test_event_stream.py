@@ -1,4 +1,4 @@
-"""Test the stream of events that operators follow, also over several connections and gateways."""
+"""Test the admin event stream, including across multiple connections and gateways."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ LETTERS = count(1)
 
 @pytest.fixture(scope="module")
 def gateway(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a gateway without nodes. Each request for a sign-in code records an event, which is all the tests need."""
+    """Start a gateway without nodes. The tests only need events, and requesting a sign-in code records one."""
     cluster = make_shared_cluster(nodes=0, start=False, **CALM)
     cluster.start_gateway(UNPOLLED)
     return cluster
 
 
 class Stream:
-    """A client that follows events. `start`: the event number after which the stream begins."""
+    """A client that follows the event stream. `start` is the event number after which the stream begins."""
 
     def __init__(self, cluster: Cluster, key: str = "", **asked: Any) -> None:
         request = pb.StreamEventsRequest(admin_key=key or admin_key(cluster), **asked)
@@ -53,11 +53,11 @@ class Stream:
 
     @property
     def start(self) -> int:
-        """Wait until the stream has begun, and return the event number after which it begins."""
+        """Wait for the stream to open, and return the event number after which it begins."""
         return int(next(value for key, value in self.call.initial_metadata() if key == rpc.EVENT_KEY))
 
     def take(self, number: int) -> list[pb.SystemEvent]:
-        """Read this many more events."""
+        """Read the next `number` events."""
         taken = [next(self.call) for _ in range(number)]
         self.seen += taken
         return taken
@@ -81,7 +81,7 @@ def follow(cluster: Cluster, key: str = "", **asked: Any) -> Any:
 
 
 def happens(cluster: Cluster, number: int = 1) -> list[str]:
-    """Record events by requesting sign-in codes. Return their addresses, each of which occurs in one event only."""
+    """Record events by requesting sign-in codes. Return the email addresses, each unique to one event."""
     addresses = [f"letter{next(LETTERS)}@example.org" for _ in range(number)]
     for address in addresses:
         cluster.auth.SendOTP(pb.SendOTPRequest(email=address), timeout=CALL_S)
@@ -110,7 +110,7 @@ def test_who_reconnects_with_the_last_id_seen_misses_nothing_while_much_is_writt
     dice = random.Random(7)
     written: list[str] = []
     writer = threading.Thread(target=lambda: written.extend(happens(gateway, 150)))
-    with follow(gateway, after_id=0) as idle:  # this client reads nothing, and must not delay the others
+    with follow(gateway, after_id=0) as idle:  # reads nothing, but must not delay other clients
         after = Stream(gateway, stop_at_end=True).start
         seen: list[pb.SystemEvent] = []
         writer.start()
@@ -184,7 +184,7 @@ def test_more_followers_than_a_gateway_takes_are_refused_until_one_leaves(gatewa
         assert Stream(gateway).end() == ("RESOURCE_EXHAUSTED", "too_many_followers")
         (address,) = happens(gateway)
         for stream in streams[:5]:
-            # The refusal may be recorded after the next event.
+            # The rejection may be recorded after the next event.
             refusal, made = sorted(stream.take(2), key=lambda event: event.event_type == "code.made")
             assert refusal.event_type == "refused.too_many_followers"
             assert addresses([made]) == [address]
@@ -243,12 +243,12 @@ def test_two_gateways_on_one_postgresql_stream_each_others_events_once_and_in_or
         other.start_gateway(UNPOLLED)
         with follow(other, KEY) as stream:
             assert stream.start >= 0
-            happens(one)  # now `other` listens for notifications of the database
+            happens(one)  # `other` is now listening for database notifications
             stream.take(1)
             for _ in range(5):
                 (address,) = happens(one)
                 assert addresses(stream.take(1)) == [address]
-        # A client moves from one gateway to the other while both write events.
+        # A client alternates between the two gateways while both are writing events.
         after, seen, written = stream.seen[-1].event_id, list[pb.SystemEvent](), list[str]()
         writers = [threading.Thread(target=lambda at=at: written.extend(happens(at, 40))) for at in both]
         for writer in writers:

@@ -1,6 +1,6 @@
-"""Events are numbered after their commit, so that a reader who follows the numbers misses none.
+"""Test that events are numbered after they commit, so a reader following the numbers never misses one.
 
-A notification tells readers about new events.
+Readers are notified when there are new events.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ OTHER = "another gateway"
 
 @pytest.fixture
 def start(database: Meta) -> int:
-    """Return the last event number before the test. Creating the database has recorded events, too."""
+    """Return the last event number before the test, since creating the database also records events."""
     return number_all(database)
 
 
@@ -52,7 +52,7 @@ def number_all(database: Meta, at_once: int = 1000) -> int:
 
 
 def record(database: Meta, *messages: str, kind: str = "copy.made", **how: str) -> None:
-    """Record these messages as events in one transaction."""
+    """Record the given messages as events in a single transaction."""
 
     def work() -> None:
         for message in messages:
@@ -62,7 +62,7 @@ def record(database: Meta, *messages: str, kind: str = "copy.made", **how: str) 
 
 
 def follow(database: Meta, after: int, wanted: EventFilter = EVERYTHING, limit: int = 100) -> Iterator[EventRecord]:
-    """Number all new events, and yield the events after the number `after`, as a follower does."""
+    """Number all new events, then yield those numbered higher than `after`, as a follower would."""
     last = number_all(database)
     while after < last:
         page, after = database.read(event_lists.page, wanted, after, last, limit)
@@ -79,9 +79,9 @@ def messages(database: Meta, after: int, wanted: EventFilter = EVERYTHING, limit
 
 @pytest.mark.parametrize("database", ["postgres"], indirect=True)
 def test_who_follows_sees_also_what_commits_later_with_a_smaller_id(database: Meta, start: int) -> None:
-    """Ids follow the order in which transactions begin, not the order of their commits.
+    """IDs follow the order in which transactions begin, not the order in which they commit.
 
-    On SQLite both are the same, since only one transaction can write.
+    On SQLite the two orders are the same, because only one transaction can write at a time.
     """
     may_commit, has_begun = threading.Event(), threading.Event()
 
@@ -157,7 +157,7 @@ def test_a_number_is_never_given_again(database: Meta, start: int) -> None:
 
 
 def test_nor_when_the_event_that_had_the_last_one_ended_before_others(database: Meta, start: int) -> None:
-    """An earlier event can have the higher number, if its transaction took longer."""
+    """An earlier event can have a higher number if its transaction took longer."""
     record(database, "took less", "took longer")
     number_all(database)
     database.age("event", "at", 3 * HOUR, "message = 'took longer'")
@@ -199,7 +199,7 @@ def test_since_a_moment_is_everything_that_happened_then_or_later(database: Meta
         record(database, f"{n}")
     first = next(told.number for told in follow(database, 0) if told.message == "0")
     begin = 1_000_000 * HOUR
-    # The events are an hour apart, but number 4 happened nine minutes after number 5.
+    # The events are an hour apart, except that event 4 happened nine minutes after event 5.
     for n in range(8):
         at = begin + n * HOUR + (HOUR + 540 * SECOND if n == 4 else 0)
         database.sql(f"UPDATE event SET at = {at} WHERE number = {first + n}")
@@ -313,16 +313,16 @@ class Ear:
         self.heard.set()
 
     def hears(self, seconds: float = PATIENCE_S) -> bool:
-        """Return whether a notification has arrived, or arrives within this time."""
+        """Return whether a notification has already arrived or arrives within `seconds`."""
         heard = self.heard.wait(seconds)
         self.heard.clear()
         return heard
 
 
 def has_line(database: Meta) -> bool:
-    """Return whether this gateway has its connection for notifications.
+    """Return whether this gateway's notification connection is open.
 
-    PostgreSQL shows the last statement of each connection.
+    This relies on PostgreSQL showing each connection's last statement.
     """
     said = f"query ~ '^(LISTEN|NOTIFY) ' AND application_name <> '{OTHER}'"
     found = database.rows(f"SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND {said}")
@@ -359,7 +359,7 @@ def test_the_notifier_fires_after_the_commit_of_what_recorded_events_alone(datab
     with pytest.raises(Missing):
         database.run(fail)
     if database.is_postgres:
-        assert not ear.hears(0.3)  # on SQLite, the commit may hold events of other callers
+        assert not ear.hears(0.3)  # on SQLite, the commit may include other callers' events
     ear.heard.clear()
     database.run(record_nothing)
     database.read(Event.select().count)
@@ -368,7 +368,7 @@ def test_the_notifier_fires_after_the_commit_of_what_recorded_events_alone(datab
 
 @pytest.fixture
 def other_gateway(database: Meta) -> Iterator[Callable[[], PostgresNotifier]]:
-    """Yield a function that connects the notifier of one more gateway to the same database."""
+    """Yield a function that connects another gateway's notifier to the same database."""
     notifiers: list[PostgresNotifier] = []
 
     def make() -> PostgresNotifier:
@@ -401,7 +401,7 @@ def test_the_other_gateways_hear_it_too_and_hear_it_again_when_their_line_was_cu
 def test_they_hear_it_however_many_connections_a_gateway_has(
     database: Meta, other_gateway: Callable[[], PostgresNotifier]
 ) -> None:
-    """Each connection takes a file descriptor, and select() fails with descriptors above 1023."""
+    """Each connection uses a file descriptor, and select() fails on descriptors above 1023."""
     ear = Ear()
     with ExitStack() as held:
         for _ in range(1100):
@@ -424,7 +424,7 @@ def test_many_commits_make_few_notices_and_a_gateway_does_not_wake_itself(databa
         began = time.monotonic()
         for n in range(100):
             record(database, f"{n}")
-        threading.Event().wait(2 * GAP_S)  # long enough for more notifications than the expected one
+        threading.Event().wait(2 * GAP_S)  # long enough for any extra notifications to arrive
         wait_until(lambda: line.poll() or line.notifies)
         assert len(line.notifies) <= (time.monotonic() - began) / GAP_S + 1
     assert len(rings) == 100, "each commit, and none for its own notices"

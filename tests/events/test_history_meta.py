@@ -1,4 +1,4 @@
-"""A person's history: events in their drive and account, and what they did in other people's drives."""
+"""Test a user's history: events in their own drive and account, and what they did in other users' drives."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def folder(database: Meta, person: Caller, name: str, parent_id: str = "") -> st
 
 
 def happenings(database: Meta, person: Caller, limit: int = 1000) -> list[Happening]:
-    """Return the person's whole history, read page by page."""
+    """Return a user's entire history, reading it page by page."""
     everything, before = [], NEWEST
     while True:
         page, last = database.read(history.happenings, person, before, limit)

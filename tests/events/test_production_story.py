@@ -1,4 +1,4 @@
-"""Customer and operator read what happened, with the production defaults."""
+"""Test that customers and admins can see past events with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Fixtures for the tests of the executable, which `scripts/test.py` builds for them."""
+"""Fixtures for testing the executable, which `scripts/test.py` builds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Booted boxes fetch the executable from their drive, and later upgrade themselves to another one."""
+"""Test that booted remote nodes download the executable from their server, and later upgrade themselves."""
 
 from __future__ import annotations
 
@@ -18,14 +18,17 @@ from support.servers.world import BootedWorld
 
 pytestmark = [pytest.mark.executable, pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(2700)]
 
-# It is as long as this version, so that it fits into its place in the executable.
+# Has the same length as the current version, so it can be patched into the executable in place.
 NEXT = "9" + __version__[1:]
 SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60"
 ZLIB_HEADER = re.compile(rb"\x78\x9c")
 
 
 def with_next_version(program: bytes) -> bytes:
-    """Change the version in an executable, which saves a second build. PyInstaller compresses each module alone."""
+    """Patch the version in an executable, to avoid a second build.
+
+    This works because PyInstaller compresses each module separately.
+    """
     for header in ZLIB_HEADER.finditer(program):
         stream = zlib.decompressobj()
         window = program[header.start() : header.start() + 10_000]
@@ -35,7 +38,7 @@ def with_next_version(program: bytes) -> bytes:
             continue
         if b"cloudgrpc/__init__.py" in module:
             size_bytes = len(window) - len(stream.unused_data)
-            # The docstring is blanked, so that the changed module is sure to be smaller.
+            # Blank out the docstring to make sure that the patched module compresses to a smaller size.
             module = re.sub(rb"Programs begin with[^\n]*", lambda line: b" " * len(line[0]), module)
             packed = zlib.compress(module.replace(__version__.encode(), NEXT.encode()), level=9)
             return program.replace(window[:size_bytes], packed.ljust(size_bytes, b"\0"))
@@ -65,7 +68,7 @@ def running_program(box, node_id):
 
 def test_boxes_upgrade_themselves_between_two_executables_and_keep_that_through_a_power_cut(drive, next_archive):
     server = drive.server
-    # A box gets its turn only while another one can serve its files.
+    # A node is only upgraded while another node can serve its files.
     boxes = {"home": drive.box(), "shop": drive.box()}
     for archive in (ARCHIVE, next_archive):
         server.put(f"/srv/{archive.name}", archive.read_bytes())

@@ -124,9 +124,9 @@ def test_health_and_reflection_answer(demo: Demo) -> None:
 
 
 def test_one_ctrl_c_stops_it_in_order(demo: Demo) -> None:
-    """The cluster gets Ctrl-C twice, from the terminal and from its loader.
+    """The cluster receives Ctrl-C twice: from the terminal and from its loader.
 
-    The second must not interrupt the orderly stop.
+    The second signal must not interrupt the graceful shutdown.
     """
     demo.close()
     terminal = demo.terminal(*demo.words)

@@ -1,4 +1,6 @@
-"""However the one-file executable ends, no process is left over, and the next start deletes its unpacked folder."""
+"""However the one-file executable exits, it leaves no process behind, and the next start deletes its unpacked
+folder.
+"""
 
 from __future__ import annotations
 
@@ -89,7 +91,7 @@ def test_a_killed_demo_leaves_no_child(tmp_path: Path, victim: Callable[[Demo], 
 
 
 def test_what_others_use_or_made_is_never_swept(place: Place, sandbox: subprocess.Popen[str]) -> None:
-    """These stay: folders in use, another program's folder, one that is still being unpacked, and a plain file."""
+    """Cleanup keeps folders in use, another program's folder, a folder still being unpacked, and a regular file."""
     used = place.folders()
     gone = subprocess.Popen([sys.executable, "-c", ""])
     gone.wait()

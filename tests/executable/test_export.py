@@ -1,4 +1,6 @@
-"""A family's drive is exported while it runs, and again by an heir who has one disk, the executable and the code."""
+"""Export a family's files from a running server, and again as an heir with only one disk, the executable and the
+recovery code.
+"""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-"""The program as a folder, which suits frequent starts. Its archive is complete, and its gateway runs on PostgreSQL."""
+"""The one-folder build, which suits frequent starts: its archive is complete, and its gateway runs on PostgreSQL."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ without_x265 = pytest.mark.skipif(not x265.is_replaceable(), reason="this system
 
 @pytest.fixture
 def place(tmp_path: Path) -> Place:
-    """Unpack the program's archive outside of the folder where it was built."""
+    """Unpack the program's archive outside the build folder."""
     with tarfile.open(ARCHIVE) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(tmp_path)
@@ -68,7 +68,7 @@ def test_it_holds_what_belongs_to_a_program(place: Place) -> None:
 @without_x265
 def test_no_file_holds_x265_or_a_library_of_python_under_the_gpl() -> None:
     files = [path for path in FOLDER.rglob("*.so*") if not path.is_symlink()]
-    # x265 writes the name of its makers into each video.
+    # x265 embeds its vendor's name in every video.
     (original,) = INSTALLED.glob("pillow_heif.libs/libx265*")
     assert b"Multicoreware" in original.read_bytes()
     assert [path.name for path in files if b"Multicoreware" in path.read_bytes()] == []
@@ -116,7 +116,7 @@ def test_certificates_are_made_and_whom_nobody_vouches_for_is_refused(place: Pla
     made = place.run("certs", "init", "--yes")
     assert made.returncode == Exit.OK, made.stderr
     with gateway_of(place) as (_, address):
-        # The bundled root certificates do not include the new authority. Without them, the reason would differ.
+        # The bundled root certificates don't include the new CA. If they were missing, the error would be different.
         refused = place.run("shell", "--gateway", address, "--tls", "login", "alice@example.com")
         assert refused.returncode == Exit.NOT_NOW, refused.stderr
         assert "trusted certificate authority" in refused.stderr
@@ -127,7 +127,7 @@ def test_certificates_are_made_and_whom_nobody_vouches_for_is_refused(place: Pla
 
 @contextmanager
 def gateway_of(place: Place) -> Iterator[tuple[subprocess.Popen[str], str]]:
-    """Run a gateway, and yield it with its address; stop it at the end."""
+    """Start a gateway, yield its process and address, and stop it on exit."""
     port = free_port()
     with place.start("gateway", "--port", str(port)) as gateway:
         try:

@@ -1,4 +1,4 @@
-"""The program installed by pip without a checkout, with the newest packages that pyproject.toml allows."""
+"""Test the program as installed by pip, without a checkout and with the newest packages that pyproject.toml allows."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.executable
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Install the program, delete its source, and return the path of the command `cloudgrpc`."""
+    """Install the program, delete its source, and return the path of the `cloudgrpc` command."""
     folder = tmp_path_factory.mktemp("installed")
     source, venv = folder / "source", folder / "venv"
     listed = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
@@ -49,7 +49,7 @@ def run(program: Path, folder: Path, *words: str) -> subprocess.CompletedProcess
     )
 
 
-@pytest.mark.timeout(1200)  # includes the time for the installation
+@pytest.mark.timeout(1200)  # includes the installation time
 def test_the_self_test_passes_in_an_empty_folder(program: Path, tmp_path: Path) -> None:
     done = run(program, tmp_path, "demo-cluster", "--self-test")
     assert done.returncode == Exit.OK, done.stdout + done.stderr

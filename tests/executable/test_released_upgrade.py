@@ -1,4 +1,4 @@
-"""A released executable fills a drive, which loses nothing in upgrades, on the way back, or with its server."""
+"""Data stored by a released executable survives upgrades, a rollback and the loss of the server."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ DOTENV = "/var/lib/cloudgrpc/.env"
 DATA = "/var/lib/cloudgrpc/cloudgrpc-data"
 FRIEND = "bob@example.org"
 PAYING_PHONE = "237670000001"
-# Without the gateway's cache, every download comes from a box.
+# With the gateway's cache disabled, every download comes from a remote node.
 SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60 --set cache.size_mb=0"
 SIZES = {"empty": 0, "film": 9 << 20, "notes": 700, "shared": 2000, "linked": 3000, "abuse": 4000}
 TRASHED_BYTES = 300
@@ -43,18 +43,18 @@ def sha256(size_bytes):
 
 
 def unpack(archive, machine):
-    """Copy a release to a machine, and return the path of its program."""
+    """Unpack a release archive on a machine, and return the path of its executable."""
     machine.put(f"/srv/{archive.name}", archive.read_bytes())
     machine.sh(f"tar -xzf {archive.name}")
     return f"/srv/{archive.name.removesuffix('.tar.gz')}/cloudgrpc"
 
 
 class ReleasedDrive(Drive):
-    """A drive of the release at `commit` that sells storage, and whose only nodes are two boxes."""
+    """A cluster that runs the release at `commit`, sells storage, and has only two nodes, both remote."""
 
     def __init__(self, world, commit):
         super().__init__(world)
-        # This has the size of each file by its name. The size determines the content.
+        # File sizes by name. A file's size determines its content.
         self.sizes = {}
         program = unpack(released_archive(commit), self.server)
         self.server.sh(f"sudo {program} setup {world.setup_flags(self.server)} {world.open_campay()} {SETTINGS}")
@@ -78,7 +78,7 @@ class ReleasedDrive(Drive):
         self.sizes[name] = size_bytes
 
     def wait_for_change_log(self):
-        """Wait until the status says that the nodes have the changes of the last seconds, too."""
+        """Wait until the status shows that the nodes have even the most recent changes."""
         now = datetime.now(UTC)
         self.wait(lambda: datetime.fromisoformat(self.status()["backup_made_at"]) >= now)
 
@@ -89,7 +89,7 @@ class ReleasedDrive(Drive):
         return self.alice.call("SharingService/CreateLink", fileId=self.file_id(name))["link"]["url"]
 
     def fetch(self, url, key=""):
-        """Return the HTTP status and the digest of an answer. Without `key`, a stranger asks."""
+        """Return the HTTP status and the digest of the response body. Without `key`, the request is anonymous."""
         credentials = f"-u {EMAIL}:{key}" if key else ""
         command = f"curl -sS {credentials} -o got -w '%{{http_code}} ' '{url}'; sha256sum got"
         status, digest, _ = self.customer.sh(command).split()
@@ -105,7 +105,7 @@ class ReleasedDrive(Drive):
         return int(self.alice.call("StorageService/GetStorageInfo")["allocatedBytes"])
 
     def books(self):
-        """Return the buyer's receipts and quota, and the operator's revenue."""
+        """Return the customer's receipts and quota, and the admin's revenue."""
         payments = self.alice.call("PaymentService/GetPaymentHistory")["payments"]
         receipts = [{key: payment[key] for key in RECEIPT} for payment in payments]
         totals = json.loads(self.server.sh("cloudgrpc admin --payments --json"))["totals"]
@@ -113,7 +113,7 @@ class ReleasedDrive(Drive):
 
 
 class Belongings:
-    """Create one of each thing that an upgrade must keep, and check later that it still works."""
+    """Creates one of everything that an upgrade must preserve, and later checks that it all still works."""
 
     def __init__(self, drive):
         self.drive = drive
@@ -143,7 +143,7 @@ class Belongings:
         self.books = drive.books()
 
     def add(self, name):
-        """Add a payment, and a video with this name and a content of its own."""
+        """Make a payment, and upload a video with this name and unique content."""
         drive = self.drive
         quota_bytes = drive.quota_bytes()
         drive.buy()
@@ -214,7 +214,7 @@ def wait_for_versions(drive, gateway, nodes):
 
 
 def check_refusal_of_a_broken_setting(server):
-    """Check that the upgrade names a setting which 0.4.0 has skipped, and then remove that setting."""
+    """Check that the upgrade reports a malformed setting that 0.4.0 ignored, then remove the setting."""
     server.sh(f"cat >> {DOTENV}", 'CLOUDGRPC_SITE_JOIN="closed\n')
     assert "unclosed quote" in server.sh(f"sudo cloudgrpc upgrade {ARCHIVE.name} --yes || true")
     assert server.sh("cloudgrpc --version") == "cloudgrpc 0.4.0\n"
@@ -231,7 +231,7 @@ def upgrade_boxes(drive):
     with drive.uploading():
         said = drive.server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
     assert f"Nodes running {__version__}: 2 of 2" in said
-    # Only the pasted line renews a box's own program and its services.
+    # A remote node's own program and services are only updated by pasting the invitation command.
     drive.boxes["home"].sh(drive.invite("home", "--line"))
     assert __version__ in drive.boxes["home"].sh("cloudgrpc --version")
     wait_for_versions(drive, gateway=__version__, nodes=__version__)
@@ -264,7 +264,11 @@ def make_recovery_code(server):
 
 
 def go_back(drive, earlier_names):
-    """Export the drive and go back. Return the small and the other files that this has dropped, as it must."""
+    """Export all files, then roll back the upgrade.
+
+    Return the files that the rollback dropped, as expected: the names of the small files, and the sizes of the others
+    by name.
+    """
     drive.server.sh("cloudgrpc export before-going-back --yes")
     said = drive.server.sh("cloudgrpc upgrade --back --yes")
     assert "LOSE all changes" in said
@@ -272,7 +276,7 @@ def go_back(drive, earlier_names):
     wait_for_versions(drive, gateway="0.5.0", nodes=__version__)
     drive.sign_in()
 
-    # An upload that ran beside the upgrade may have come before its backup.
+    # An upload that ran during the upgrade may have finished before the upgrade's backup was taken.
     kept = earlier_names | drive.names()
     dropped_names = [name for name in drive.stored if name not in kept]
     dropped_sizes = {name: drive.sizes.pop(name) for name in drive.sizes.keys() - kept}
@@ -283,7 +287,7 @@ def go_back(drive, earlier_names):
 
 
 def regain(drive, dropped_names, dropped_sizes):
-    """Import the export, which becomes a folder. The customer takes from it what she misses, and deletes the rest."""
+    """Import the export as a folder, move the missing files out of it as the customer, and delete the rest."""
     drive.server.sh(f"cloudgrpc admin import before-going-back/{EMAIL} --to {EMAIL} --yes")
     for name in [*dropped_names, *dropped_sizes]:
         drive.customer.sh(f"{drive.curl()} -X MOVE -H 'Destination: {drive.url(name)}' {drive.url(EMAIL)}/{name}")
@@ -294,7 +298,7 @@ def regain(drive, dropped_names, dropped_sizes):
 
 
 def lose_server_and_recover(drive, code):
-    """Kill the server without a last backup, and recover from the boxes and the code."""
+    """Kill the server without a final backup, and recover it from the remote nodes and the recovery code."""
     world = drive.world
     drive.wait_for_change_log()
     world.burn(drive.server)
@@ -308,11 +312,11 @@ def lose_server_and_recover(drive, code):
 
 
 def check_export(drive, machine, flags="", code=""):
-    """Export the drive on this machine, and compare the copy with everything that the customer has sent."""
+    """Run an export on `machine`, and compare the result with everything the customer has uploaded."""
     machine.sh(f"cloudgrpc export copy --yes {flags}", code)
     lines = machine.sh(f"cd copy/{EMAIL}; sha256sum *").splitlines()
     exported = {name: digest for digest, name in map(str.split, lines)}
-    # The drive may also have stored an upload whose answer was lost.
+    # The server may also have stored an upload whose response was lost.
     expected = {name: hashlib.sha256(name.encode()).hexdigest() for name in {*drive.stored, *drive.names()}}
     expected |= {name: sha256(size_bytes) for name, size_bytes in drive.sizes.items()}
     assert exported == expected

@@ -1,4 +1,4 @@
-"""Run the benchmark of start-up times at its tiny size."""
+"""Run the start-up time benchmark at its tiny size."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Export one account of a running drive, repeatedly and on bad days."""
+"""Export one account from a running server, including repeated exports and failure cases."""
 
 import fcntl
 import json

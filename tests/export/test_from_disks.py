@@ -1,4 +1,4 @@
-"""Get the files out of the nodes' folders when the drive is gone, damaged, or of an earlier release."""
+"""Export files from the nodes' folders when the server is gone, is damaged or ran an earlier release."""
 
 import os
 import shutil
@@ -24,7 +24,7 @@ HERS = "alice@example.org"
 
 @pytest.fixture
 def mirrored(make_cluster):
-    """A drive with two disks, a film of three chunks and a letter. `chunk_ids` are those of the film."""
+    """A cluster with two disks, a three-chunk film and a letter. `chunk_ids` lists the film's chunks."""
     cluster = make_cluster(nodes=2, **CALM)
     alice = cluster.enroll(HERS)
     cluster.chunk_ids = cluster.chunks_of(alice.upload("film", FILM).file_id)
@@ -40,7 +40,7 @@ def states(folder):
 @pytest.mark.parametrize("commit", ["67a93f1", "1df6326", "ab349c2"], ids=["0.3.0", "0.4.0", "0.5.0"])
 def test_one_disk_of_a_released_version_opens_with_its_kit(make_cluster, tmp_path, commit):
     cluster = make_cluster(nodes=2, start=False, production=True)
-    # Version 0.3.0 does not know this setting.
+    # Version 0.3.0 doesn't have this setting.
     del cluster.settings["node_disk_grows"]
     cluster.checkout = tmp_path / "release"
     cluster.checkout.mkdir()

@@ -1,4 +1,6 @@
-"""Export from disks whose newest files only the change log knows, while the drive runs and after damage."""
+"""Export from disks whose newest files are recorded only in the change log, both while the server is running and after
+damage.
+"""
 
 import os
 import shutil
@@ -22,7 +24,7 @@ FILES = {"film": content(5 * MIB), "one": b"one", "two": b"two", "three": b"thre
 
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster):
-    """A drive whose only node is behind a tunnel. It has two backups, and the last two files are in neither."""
+    """A cluster whose only node is behind a tunnel. It has two backups; the last two files are in neither."""
     cluster = make_shared_cluster(nodes=0, **(CALM | {"cluster_heartbeat_s": 0.5}))
     start_remote_node(cluster, "node1")
     cluster.wait(cluster.online)

@@ -1,4 +1,4 @@
-"""`admin import` brings an old disk, or the export of another drive, into a person's drive."""
+"""`admin import` copies an old disk, or an export from another server, into a user's drive."""
 
 import json
 import os
@@ -102,7 +102,7 @@ def test_an_import_that_does_not_fit_or_lacks_the_servers_secrets_copies_nothing
     assert not run_import(user, disk, exit_code=QuotaExceeded.exit_code)["fits"]
     assert user.names() == []
 
-    # What an interrupted run has reserved is not needed a second time.
+    # Space reserved by an interrupted import isn't counted twice.
     admin(cluster, "quota", user.email, "3MB", "--yes")
     user.begin("large", 2 * MIB, user.mkdir("Old"))
     assert run_import(user, disk, "--dry-run")["fits"]

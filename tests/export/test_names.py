@@ -1,4 +1,4 @@
-"""Every folder of the drive gets distinct names that the target's disk can hold."""
+"""Exported names are unique within each folder and valid on the target disk."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""An operator keeps a copy of all files for her drawer, with the production defaults."""
+"""An admin keeps a spare copy of all files, with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The folder of an export keeps everything that was set aside."""
+"""The export folder keeps every file that was set aside."""
 
 from contextlib import closing
 

@@ -1,4 +1,4 @@
-"""The gateway keeps times, modes and links, and the shell shows them."""
+"""The gateway stores modification times, modes and symbolic links, and the shell shows them."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_streams_and_sessions_bring_attributes(user: User) -> None:
     call(user, "uploads", "FinishUpload", upload_id=upload.upload_id, attributes={"mode": 0})
     (file,) = user.ls().files
     assert file.attributes == pb.FileAttributes(modified_ns=OLD.modified_ns, mode=0)
-    assert file.modified_at >= file.created_at  # released clients notice changes by it
+    assert file.modified_at >= file.created_at  # released clients use it to detect changes
 
 
 def test_copies_the_trash_and_the_export_keep_attributes(user: User) -> None:

@@ -1,4 +1,6 @@
-"""The largest files and the duplicates are listed with what deleting them does, and one copy of each always stays."""
+"""The lists of largest files and duplicates show the effect of deleting each file, and one copy of every duplicate is
+always kept.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,7 @@ pytestmark = pytest.mark.quick
 
 @pytest.fixture
 def put(database, alice):
-    """Upload a file whose digest and size follow from `content`, and return its ID."""
+    """Return a function that uploads a file with the digest and size of `content`, and returns its ID."""
 
     def upload(name, content, *, person=alice, claimed_by="", attributes=None, node_id="pool", **options):
         request = upload_request(person, name, len(content), **options)
@@ -144,7 +146,7 @@ def test_duplicates_are_found_among_more_files_of_one_size_than_a_page_compares(
     raws = database.mkdir(alice, "raws")
     for number in range(duplicates.MAX_COMPARED // 20):
         put(f"{number}", f"raw {number:04}", parent_id=raws, attributes=Attributes(modified_ns=number))
-    # The copies are deleted, so they only fill the page. That is quicker than uploading as many files.
+    # The copies are trashed, so they only pad the page. Copying is faster than uploading that many files.
     for _ in range(20):
         copy_id = database.run(copying.copy, alice, raws, CopyTo("", "copy"), LIMITS, KEEP).entry_id
         database.run(changes.trash, alice, copy_id)
@@ -249,7 +251,7 @@ def test_the_copy_that_stays_gets_the_date_the_marks_and_the_albums(database, al
 
 def test_a_live_photo_is_listed_and_deleted_as_one(database, alice, put):
     folders = {name: database.mkdir(alice, name) for name in "abc"}
-    # The older picture and the older video are in different folders.
+    # The oldest picture and the oldest video are in different folders.
     stills = {name: put("20240315.HEIC", "still", parent_id=folders[name]) for name in "abc"}
     videos = {name: put("20240315.MOV", "motion", parent_id=folders[name]) for name in "ba"}
     database.sql("UPDATE media SET is_motion = TRUE WHERE kind = 'video'")

@@ -1,4 +1,6 @@
-"""Copies of files: they share the chunks, count for the owner of the target folder, and keep the chunks alive."""
+"""A copied file shares the original's chunks, keeps them alive, and counts against the quota of the target folder's
+owner.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +66,7 @@ def copy(
 
 
 def listing(database: Meta, person: Caller, folder_id: str) -> dict[str, Any]:
-    """Return what a folder holds, by name: (version, size) for a file, and a dictionary for a folder."""
+    """Return a folder's contents by name: (version, size) for a file, and a dictionary for a subfolder."""
     page = database.read(folder_lists.page, person, folder_id, with_trash=False, after=None, limit=1000)
     held: dict[str, Any] = {file.name: (file.version, file.size_bytes) for file in page.files}
     return held | {folder.name: listing(database, person, folder.folder_id) for folder in page.folders}
@@ -212,7 +214,7 @@ def test_the_quota_is_exact_when_copies_come_at_once(database: Meta) -> None:
     database.check_books(carol)
 
 
-# Races in which a chunk could be deleted although a new copy needs it
+# Races that could delete a chunk that a new copy needs
 
 
 def test_a_copy_of_what_is_purged_and_swept_meanwhile_is_whole_or_does_not_come(

@@ -1,4 +1,4 @@
-"""Several people change their drives in random order, and every outcome must match a simple model."""
+"""Several users change their drives in random order, and every outcome must match a simple model."""
 
 from __future__ import annotations
 
@@ -56,17 +56,17 @@ class Drives(RuleBasedStateMachine):
         for person in PEOPLE:
             self.people[person] = self.database.enroll(quota=QUOTA)
             self.model.join(person, self.people[person].root_id, QUOTA)
-        self.known = list(self.model.things)  # every id that ever existed, except those of copies
+        self.known = list(self.model.things)  # every ID that ever existed, except those of copies
 
     def pick(self, which: int) -> str:
-        """Return the id of an entry that is live, in a trash, or deleted."""
+        """Return the ID of a live, trashed or deleted entry."""
         ids = [*self.known, *self.model.things, *self.model.things]
         return ids[which % len(ids)]
 
     def both(self, modelled: Callable[[], Any], real: Callable[[], Any]) -> tuple[Any, Any]:
-        """Run a step on the model and on the database.
+        """Run a step on both the model and the database, and return both results.
 
-        Both must succeed, or fail with the same error. Return both results.
+        Both must succeed, or both must fail with the same error.
         """
         expected, found = (_outcome(functools.partial(self.database.run, real)), _outcome(modelled))[::-1]
         if isinstance(expected, CloudError) or isinstance(found, CloudError):
@@ -103,9 +103,9 @@ class Drives(RuleBasedStateMachine):
 
     @rule(file=ANY, grantee=PERSON, times=st.integers(1, KEEP + 1))
     def let_write_over(self, file: int, grantee: str, times: int) -> None:
-        """Let another person overwrite a file, up to KEEP + 1 times.
+        """Let another user overwrite a file up to `KEEP` + 1 times.
 
-        If only the number of versions counted, this would delete all versions by the owner.
+        If versions were pruned by count alone, this would delete all of the owner's versions.
         """
         ids = [one.entry_id for one in self.model.things.values() if not one.is_folder]
         if not ids:
@@ -189,7 +189,7 @@ class Drives(RuleBasedStateMachine):
 
     @rule(person=PERSON, is_over=st.booleans())
     def empty_trash(self, person: str, is_over: bool) -> None:
-        """Empty the trash, either as its owner or because its retention time is over."""
+        """Empty the trash, either as its owner or because the retention period has expired."""
         caller, count = self.people[person], len(self.model.trash_of(person))
         if is_over:
             self.database.age("entry", "trashed_at", 2 * HOUR, f"account_id = '{caller.account_id}'")
@@ -202,7 +202,7 @@ class Drives(RuleBasedStateMachine):
     def restore_version(self, person: str, file: int, number: int, expected: int | None) -> None:
         file_id = self.pick(file)
         who, first = self.people[person], 0
-        with suppress(Missing):  # the law of these numbers is in sharing/test_only_what_was_meant.py
+        with suppress(Missing):  # sharing/test_only_what_was_meant.py tests the rules for these numbers
             first = self.database.read(lambda: shared_versions.first_number(who, tree.reach_file(who, file_id)))
         newest, told = self.both(
             lambda: self.model.restore_version(person, file_id, number, expected, first),
@@ -231,7 +231,7 @@ class Drives(RuleBasedStateMachine):
 
     @rule(which=ANY, is_over=st.booleans())
     def unshare(self, which: int, is_over: bool) -> None:
-        """End a share, either as its owner or because it has expired."""
+        """Remove a share, either as its owner or because it has expired."""
         if not self.model.shares:
             return
         entry_id, grantee = sorted(self.model.shares)[which % len(self.model.shares)]
@@ -323,7 +323,9 @@ def _outcome_of_reach(person: Caller, entry_id: str) -> Any:
 
 
 def check_chunks() -> None:
-    """Check that exactly the chunks of no file are marked as unused. Everything must be swept first."""
+    """Check that a chunk is marked as unreferenced if and only if no file uses it. The caller must run a full sweep
+    first.
+    """
     named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk))}
     kept = {chunk_id for (chunk_id,) in rows(Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at.is_null()))}
     assert named == kept

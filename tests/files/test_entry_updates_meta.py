@@ -1,4 +1,4 @@
-"""An update of an entry has the same side effects, whichever operation makes it."""
+"""Updating an entry has the same side effects, whichever operation performs the update."""
 
 from __future__ import annotations
 

@@ -221,11 +221,11 @@ def test_storage_tells_what_is_used_and_by_what(user: User) -> None:
     assert (usage.total_files, usage.total_folders) == (3, 1)
 
 
-# IDs that do not exist. test_isolation.py tests the IDs of other users.
+# Nonexistent IDs. Other users' IDs are tested in test_isolation.py.
 
 
 def with_file(user: User, file_id: str) -> list[Callable[[], object]]:
-    """Return all calls that take the ID of a file."""
+    """Return a callable for each request that takes a file ID."""
     return [
         lambda: user.download(file_id),
         lambda: user.metadata(file_id),
@@ -235,7 +235,7 @@ def with_file(user: User, file_id: str) -> list[Callable[[], object]]:
 
 
 def with_folder(user: User, folder_id: str) -> list[Callable[[], object]]:
-    """Return all calls that take the ID of a folder."""
+    """Return a callable for each request that takes a folder ID."""
     return [
         lambda: user.ls(folder_id),
         lambda: user.ls(folder_id, include_deleted=True),

@@ -1,4 +1,4 @@
-"""The gateway lists photos by date, recent files, and each person's favourites."""
+"""The gateway lists photos by date, recent files, and each user's favourites."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def call(user: User, method: str, **fields: Any) -> Any:
 
 
 def paths(user: User, method: str, **fields: Any) -> list[str]:
-    """Read a list to its end, two entries at a time."""
+    """Return the paths from all pages of a list, fetching two entries per page."""
     found, token = [], ""
     while True:
         page = call(user, method, page_size=2, page_token=token, **fields)
@@ -57,7 +57,7 @@ def mark(user: User, entry_id: str, *, is_favourite: bool = True) -> None:
 def test_photos_of_all_folders_are_counted_by_month_and_listed_by_date(anna: User) -> None:
     trip = anna.mkdir("trip")
     add(anna, "last.jpg", "2024-03-31T22:59", trip)
-    add(anna, "first.jpg", "2024-02-29T23:00")  # UTC; the drive is an hour ahead
+    add(anna, "first.jpg", "2024-02-29T23:00")  # UTC; the server's time zone is one hour ahead
     add(anna, "april.mp4", "2024-03-31T23:00", anna.mkdir("films", trip), "video/mp4")
     add(anna, "moon.jpg", "1969-06-30T20:17")
     add(anna, "older.jpg", "1950-01-01")

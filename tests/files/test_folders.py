@@ -1,4 +1,4 @@
-"""Test folders over gRPC: nesting, names, paths, and lists with and without pages."""
+"""Test folders over gRPC: nesting, names, paths, and listings with and without pagination."""
 
 from __future__ import annotations
 

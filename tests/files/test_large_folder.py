@@ -1,6 +1,6 @@
-"""A folder of 100,000 files can be listed, searched, restored and deleted, in little more memory than a small one.
+"""A folder of 100,000 files can be listed, searched, restored and deleted using little more memory than a small folder.
 
-test_query_plans.py checks that these calls read no more rows than they need.
+test_query_plans.py checks that these requests read no more rows than they need.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ pytestmark = [pytest.mark.soak, pytest.mark.timeout(1200)]
 FEW, MANY = 1_000, 100_000
 PAGE = 1000
 
-# The gateway's own memory may grow by this much.
+# The maximum growth of the gateway's own memory.
 MAX_GROWTH_MIB = 40
 
 # The readers, the writer and the event loop each have a connection to SQLite, with a cache of pages. Which of these
@@ -47,7 +47,7 @@ def test_a_large_folder_is_handled_completely_in_bounded_memory(
 
 
 def use_folder(cluster: Cluster, name: str, count: int) -> None:
-    """Give a new user a folder of this many files, and check each call on it, up to its permanent deletion."""
+    """Create a user with a folder of `count` files, and check each operation up to permanent deletion."""
     user = cluster.enroll(f"{name}@example.org")
     folder = user.mkdir("folder")
     fill(cluster, user, folder, count)

@@ -1,4 +1,4 @@
-"""A file has the same type however it came, and whatever the system's own table of types says."""
+"""A file's MIME type doesn't depend on how it was uploaded or on the system's MIME type table."""
 
 from __future__ import annotations
 

@@ -1,4 +1,6 @@
-"""Moving, renaming and deleting files and folders: what moves with them, what is refused, and how races end."""
+"""Moving, renaming and deleting files and folders: what moves with them, what is rejected, and how races are
+resolved.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The natural order of names, and that the server and the page agree on it."""
+"""Natural sort order of names, which must be the same on the server and in the web app."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ ORDERED = [
     *("ab", "Ɛcole", "Eté", "été", "Eté 2", "été 10", "ezra", "l\u2019eau", "l'été", "lac", "ocre", "œil", "Offre"),
     *("photo 2.jpg", "Photo 10.jpg", "photo.jpg", "Zoé", "Ωμέγα", "яблоко", "日本"),
 ]
-# Only characters that Unicode has had for long, because Python and the browser know different versions of it.
+# Only long-established characters, because Python and the browser support different Unicode versions.
 KNOWN = [one for one in map(chr, range(0x20, 0x10000)) if unicodedata.ucd_3_2_0.category(one) not in {"Cn", "Cs", "Co"}]
 PAGE_RULES = (Path(cloudgrpc.__file__).parent / "web/src/lib/collation.ts").as_uri()
 
 
 def in_page(expression: str, given: list[str]) -> Any:
-    """Return the value of an expression of `names` and the page's module `rules`."""
+    """Evaluate a JavaScript expression that can use `names` and the web app's `rules` module."""
     script = f"""import * as rules from "{PAGE_RULES}";
         const names = await new Response(Deno.stdin.readable).json();
         console.log(JSON.stringify({expression}));"""
@@ -72,7 +72,7 @@ def test_the_key_of_any_name_fits_an_index_of_postgresql() -> None:
 
 
 def listed(database: Meta, person: Caller, folder_id: str = "", limit: int = 100) -> list[str]:
-    """Return the names of a folder, which must be the same in the full and in the brief list."""
+    """Return the names in a folder, and check that the full and brief listings agree."""
     full: list[str] = []
     brief: list[str] = []
     after = None

@@ -1,4 +1,4 @@
-"""Tokens of paged lists: a token decodes to what was encoded, and any other text is refused."""
+"""Page tokens decode to the values that were encoded, and any other text is rejected."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Valid names of files and folders (spec §5), and when two names count as equal."""
+"""Valid file and folder names (spec §5), and when two names count as equal."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ from cloudgrpc.errors import InvalidField
 pytestmark = pytest.mark.quick
 
 CONTROLS = [chr(point) for point in [*range(0x20), *range(0x7F, 0xA0)]]
-CONTROLS += [chr(point) for point in range(0xFDD0, 0xFDF0)]  # noncharacters, like the next
+CONTROLS += [chr(point) for point in range(0xFDD0, 0xFDF0)]  # noncharacters, as on the next line
 CONTROLS += [chr(plane * 0x10000 + last) for plane in range(17) for last in (0xFFFE, 0xFFFF)]
 PLAIN = st.characters(exclude_categories=["Cs"], exclude_characters=["/", "\u202e", *CONTROLS])
-# At most 40 characters of 4 bytes fit into 255 bytes. The composed form can be longer, so the filter checks it.
+# 40 characters of up to 4 bytes each fit in 255 bytes. The composed form can be longer, so the filter checks its
+# length.
 NAMES = st.text(PLAIN, min_size=1, max_size=40).filter(
     lambda name: name not in {".", ".."} and len(name_key(name).encode()) <= NAME_BYTES
 )
@@ -66,7 +67,7 @@ def test_no_name_is_empty_a_dot_or_longer_than_255_bytes(name: str) -> None:
 
 
 @given(st.text())
-@example("\u0958" * 85)  # each of these characters becomes two when it is composed
+@example("\u0958" * 85)  # each character becomes two in the composed form
 def test_whatever_is_a_name_holds_the_rules_in_the_form_it_is_compared_by_too(text: str) -> None:
     assume(is_name(text))
     for form in (text, name_key(text)):
@@ -116,7 +117,7 @@ def test_a_relative_dotted_or_endless_path_is_refused(path: str) -> None:
 
 @pytest.mark.timeout(30)
 def test_a_name_of_a_megabyte_of_accents_is_refused_at_once() -> None:
-    """Composing such a name takes minutes, during which the server could answer nobody else."""
+    """Normalising such a name takes minutes, during which the server couldn't respond to anyone else."""
     with pytest.raises(InvalidField, match="longer than"):
         check_name("a" + "\u0301\u0316" * 500_000, "name")
 

@@ -1,4 +1,4 @@
-"""A customer organises her files, with the production defaults."""
+"""A customer organises their files, with the production defaults."""
 
 import pytest
 

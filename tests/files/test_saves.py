@@ -1,4 +1,4 @@
-"""A file keeps its ID, links, shares and versions, by whichever steps a program saves it."""
+"""A file keeps its ID, links, shares and versions, whatever steps a program takes to save it."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def trashed(user: User) -> list[str]:
 
 
 class Document:
-    """A file with a link and a share, and a client that may write it. `contents`: what it should have had so far."""
+    """A file with a link and a share, and a client that can edit it. `contents` is its expected content history."""
 
     def __init__(self, cluster: Cluster, writer: str = "owner") -> None:
         self.owner, self.guest, self.contents = someone(cluster), someone(cluster), [b"original"]
@@ -75,7 +75,7 @@ class Document:
         return [one.checksum for one in reversed(self.owner.cluster.history.ListVersions(request).versions)]
 
     def check(self, *contents: bytes, beside: tuple[str, ...] = ()) -> None:
-        """Check that the file is the same one, has these further versions, and that nothing else is left."""
+        """Check that the file keeps its ID, has `contents` as new versions, and has no unexpected leftovers."""
         self.contents += contents
         assert self.owner.resolve(f"/work/{NAME}").file.file_id == self.file_id
         assert self.dav.read(self.path) == self.by_link() == self.guest.download(self.file_id) == self.contents[-1]
@@ -90,12 +90,12 @@ class Document:
         assert self.owner.cluster.used_bytes(self.guest.email) == (0, 0)
 
     def set_aside_and_delete(self) -> None:
-        """Take the file from its name as vim does on a mount that uploads later."""
+        """Rename the file and then delete it, as vim does on a mount with delayed uploads."""
         self.dav("MOVE", self.path, 201, to=f"{self.path}~")
         self.dav("DELETE", f"{self.path}~", 204)
 
     def play(self, recording: Path) -> Iterator[None]:
-        """Send one request of a recording at each step. Work out the contents as a local disk would have them."""
+        """Replay a recording, one request per step, and track the contents that a local disk would have."""
         title, *lines = recording.read_text().splitlines()
         known, tokens, disk = {"0": b"", "1": self.contents[-1]}, dict[str, str](), dict[str, bytes]()
         for line in lines:
@@ -111,7 +111,7 @@ class Document:
                 with closing(self.dav.connect(f"PUT /dav{quote(path)} HTTP/1.1\r\nContent-Length: 100")) as line_:
                     line_.sendall(b"half")
                     line_.shutdown(socket.SHUT_WR)
-                    line_.recv(1)  # the gateway has seen the break
+                    line_.recv(1)  # wait until the gateway notices the disconnect
             elif verb == "PROPPATCH":
                 self.dav.patch(path, '<executable xmlns="http://apache.org/dav/props/">F</executable>', **headers)
             elif verb == "LOCK":
@@ -139,7 +139,10 @@ def document(calm: Cluster) -> Document:
 
 
 def recordings_for(writer: str) -> list[Path]:
-    """Leave out rclone's retry for the guest of a file, whose DELETE is refused. rclone tries again all the same."""
+    """Return the recordings to replay as `writer`.
+
+    Skip rclone's retry for the guest of a file, whose DELETE is rejected. rclone retries regardless.
+    """
     return [one for one in RECORDINGS if (one.stem, writer) != ("rclone-retry", "guest of the file")]
 
 

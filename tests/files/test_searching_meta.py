@@ -1,4 +1,4 @@
-"""Searching below a folder: what is found, who may search, and how much of the drive one call reads."""
+"""Searching within a folder: what is found, who can search, and how much of the drive one request scans."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def wanted(name: str = "", **more: Any) -> SearchFilter:
 def found(
     database: Meta, person: Caller, folder_id: str = "", what: SearchFilter = ANYTHING, limit: int = 100
 ) -> list[Found]:
-    """Return everything that is found, read page by page."""
+    """Return the search results from all pages."""
     everything: list[Found] = []
     after, pages = "", 0
     while pages == 0 or after:

@@ -1,4 +1,6 @@
-"""Stamps change with whatever a client can see below a folder. Sizes equal a full count, and no number comes back."""
+"""A folder's change token changes whenever anything that a client can see inside it changes. Sizes match a full
+recount, and entry numbers are never reused.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +49,7 @@ def root_etag(person: Caller) -> str:
 
 
 def look(person: Caller) -> Seen:
-    """Return everything that a sync app finds, by its path."""
+    """Return every resource that a sync app can see, keyed by path."""
     seen, waiting = Seen(), [()]
     while waiting:
         place, folder = reading.find(DavRequest(person, waiting.pop()), with_usage=False)
@@ -85,7 +87,7 @@ def put_all(person: Caller, folder_id: str, sizes: dict[str, int]) -> None:
 
 
 def some_change(chance: random.Random, person: Caller, other: Caller, seen: Seen) -> Callable[[], object]:
-    """Choose a change of something that the person sees. It may be one that the gateway refuses."""
+    """Choose a random change to an entry that the user can see. The gateway may reject the change."""
     usable = [one for one in seen.values() if one.entry and "bystander" not in one.names]
     one = chance.choice(usable)
     folder = chance.choice([each for each in usable if not isinstance(each.entry, File)])
@@ -234,7 +236,9 @@ def test_each_restore_changes_the_fingerprint_and_reuses_no_number(
 
 
 def without_stamps(data: bytes) -> bytes:
-    """Return a backup as a version without these columns wrote it."""
+    """Rewrite a backup as if it came from a version without the columns for change tokens, folder sizes and entry
+    numbers.
+    """
     new = {"entry_number", "stamp", "total_bytes", "rename_count", "fingerprint", "last_entry_number"}
     header, *parts = read([data[:-SEAL_BYTES]])
     assert isinstance(header, Header)

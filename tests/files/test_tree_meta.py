@@ -1,4 +1,4 @@
-"""The tree of files and folders: names, lists, deletion, and that nobody else has access to them."""
+"""The file tree: names, listings, deletion, and isolation from other users."""
 
 from __future__ import annotations
 
@@ -303,7 +303,7 @@ def test_a_purge_frees_every_versions_bytes_at_once_and_a_sweep_starts_the_chunk
     (kept,) = database.chunks_of(other)
     assert database.unreferenced_at(kept) is None
     assert database.run(Version.select().count) == 1
-    assert database.run(orphans.doom_orphans, HOUR, 100) == 0  # not before the grace period is over
+    assert database.run(orphans.doom_orphans, HOUR, 100) == 0  # the grace period hasn't expired yet
 
 
 def test_deleting_a_folder_takes_all_it_holds_and_nothing_beside_it(database: Meta, alice: Caller) -> None:

@@ -1,4 +1,4 @@
-"""Names with direction marks and unusual spaces are kept, and found by what a person sees."""
+"""Names with direction marks and unusual spaces are preserved, and can be found by typing them as they appear."""
 
 from __future__ import annotations
 

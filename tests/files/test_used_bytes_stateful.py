@@ -1,4 +1,6 @@
-"""Uploads, deletions and garbage collection in random order: the used bytes always match a small model."""
+"""Run uploads, deletions and garbage collection in random order, and check that the used bytes always match a small
+model.
+"""
 
 from __future__ import annotations
 
@@ -30,13 +32,13 @@ pytestmark = pytest.mark.quick
 NODES = ["node1", "node2", "node3"]
 QUORUM = 2
 QUOTA = 100
-KEPT = 3  # versions kept of each file
+KEPT = 3  # versions kept per file
 GRACE = HOUR  # longer than any run, so that only chunks aged by the test are old
 NAMES = st.sampled_from(["a", "b"])
 
 
 class Drive(RuleBasedStateMachine):
-    """A person's drive, and a model of it: the sizes of open uploads and of the versions of files."""
+    """A user's drive, and a model of it that tracks the sizes of open uploads and file versions."""
 
     database: Meta
     open_uploads = Bundle("open_uploads")
@@ -71,7 +73,7 @@ class Drive(RuleBasedStateMachine):
     @rule(target=open_uploads, name=NAMES, size=st.integers(0, 60))
     def begin(self, name: str, size: int) -> str:
         if size > self.free and name in self.live:
-            return ""  # its versions may make way: see tests/quota/test_making_way_meta.py
+            return ""  # its versions may be deleted to free space; see tests/quota/test_making_way_meta.py
         if size > self.free:
             with pytest.raises(QuotaExceeded):
                 self.database.begin(self.person, name, size)
@@ -89,7 +91,7 @@ class Drive(RuleBasedStateMachine):
         if upload_id in self.expired:
             with pytest.raises(UploadEnded):
                 self.database.send(upload_id, self.chunks[upload_id], 1, on[:count])
-            self.chunks[upload_id] += 1  # its id was recorded, but the chunk was not stored
+            self.chunks[upload_id] += 1  # the chunk's ID was recorded, but the chunk wasn't stored
         elif left:
             length = min(part, left)
             self.database.send(upload_id, self.chunks[upload_id], length, on[:count])
@@ -137,7 +139,7 @@ class Drive(RuleBasedStateMachine):
 
     @rule(node_id=st.sampled_from(NODES), is_repaired=st.booleans())
     def lose_and_repair(self, node_id: str, is_repaired: bool) -> None:
-        """Mark every copy on a node as bad, and make each of them again if `is_repaired`."""
+        """Mark every copy on a node as bad, then recreate the copies if `is_repaired`."""
         here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "good"))
         for (chunk_id,) in self.database.run(rows, here):
             self.database.lose(chunk_id, node_id)

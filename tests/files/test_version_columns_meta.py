@@ -17,7 +17,7 @@ from support.metadata.meta_database import HOUR, KEEP, LIMITS, upload_request
 
 pytestmark = pytest.mark.quick
 
-OF_THE_ROW = {"version_id", "entry", "number", "created_at", "is_extra"}  # each new version has its own
+OF_THE_ROW = {"version_id", "entry", "number", "created_at", "is_extra"}  # set separately for each new version
 CARRIED = [field for field in fields_of(Version) if field.name not in OF_THE_ROW]
 
 
@@ -28,7 +28,7 @@ def newest(database, file_id):
 
 @pytest.fixture
 def original(database, alice):
-    """A file in a folder. Its upload has filled every column, but for the two that only a foreign link has."""
+    """A file in a folder. Its upload fills every column except the two that only a foreign symbolic link has."""
     attributes = Attributes(modified_ns=5_000_000_000, creation_s=4, mode=0o640)
     request = replace(upload_request(alice, "a.txt", 7, parent_id=database.mkdir(alice, "docs")), attributes=attributes)
     database.run(beginning.begin, upload_id := new_id(), request, [], HOUR, LIMITS)

@@ -1,4 +1,4 @@
-"""No list loses an entry to a rename or a move, and a sync asks only for the folders that have changed."""
+"""Listings don't lose entries to concurrent renames or moves, and a sync lists only the folders that have changed."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
 
 
 class Meddler(Excludes):
-    """Excludes nothing, but changes the drive each time that the walk meets `name`."""
+    """A filter that excludes nothing, but changes the drive whenever the walk reaches `name`."""
 
     def __init__(self, name: str, change: Callable[[], object]) -> None:
-        super().__init__(["nothing"])  # without any pattern, the walk would not ask
+        super().__init__(["nothing"])  # without a pattern, the walk wouldn't call the filter
         self._name, self._change = name, change
 
     def matches(self, path: Path, top: Path, *, is_folder: bool) -> bool:
@@ -59,7 +59,7 @@ def places(drive: Drive) -> Places:
 
 
 def fill(user: User, files: int, folder: str = "") -> list[str]:
-    """Create empty files, and return their IDs in the order of their names."""
+    """Create empty files, and return their IDs in name order."""
     wanted = [small_file(f"m{number:05}", b"", folder=folder) for number in range(files)]
     return [one.file_id for start in range(0, files, 64) for one in user.upload_small(*wanted[start : start + 64])]
 
@@ -106,7 +106,7 @@ def test_a_list_that_renames_keep_disturbing_fails(user: User, places: Places) -
 
 def test_an_archive_has_a_file_that_is_renamed_during_the_download(user: User) -> None:
     folder = user.mkdir("f")
-    user.upload("b", content(48 * MIB), folder=folder)  # more than the buffers of the connection hold
+    user.upload("b", content(48 * MIB), folder=folder)  # larger than the connection's buffers
     file_ids = fill(user, archiving.PAGE, folder)
     with closing(Browser(user).get("/zip", params={"id": folder}, stream=True)) as answer:
         start = answer.raw.read(MIB)

@@ -1,4 +1,6 @@
-"""The work that version 0.4.0 left waiting is in the queue after an upgrade, and after the restore of its backup."""
+"""Work left pending by version 0.4.0 is in the job queue after an upgrade, and after restoring a backup from that
+version.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +64,7 @@ def fill_old(meta):
 
 
 def old_backup(meta, tables):
-    """Return a backup of a database with the old schema, with the columns that the old version wrote."""
+    """Return a backup of an old-schema database, with the columns that the old version wrote."""
     packer = Packer()
     data = packer.pack([Header(FORMAT, "0.4.0", schema.steps(), "cluster", now(), "sqlite")])
     counts = {}

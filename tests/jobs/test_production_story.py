@@ -1,4 +1,4 @@
-"""A job outlasts a crash of the gateway, with the production defaults."""
+"""A job survives a gateway crash, with the production defaults."""
 
 import pytest
 
@@ -13,7 +13,7 @@ ANNOUNCEMENT = "The drive moves on Sunday."
 def test_a_queued_mail_is_sent_once_although_the_gateway_was_killed_before(production):
     production.enroll("alice@example.org")
     production.wait(lambda: production.rows("SELECT 1 FROM lease WHERE name = 'upkeep'"), what="the first round")
-    # The lease of another gateway keeps this one from sending the mail.
+    # Another gateway's lease prevents this gateway from sending the email.
     production.change("UPDATE lease SET holder = 'other', until_at = 9000000000000000 WHERE name = 'upkeep'")
     production.advance(HOUR_S)
     admin(production, "site", "announce", "--en", ANNOUNCEMENT, "--yes")
@@ -22,7 +22,7 @@ def test_a_queued_mail_is_sent_once_although_the_gateway_was_killed_before(produ
 
     production.start_gateway()
     production.run_round("notices")
-    # Without a mail server, the gateway prints its mails. This one has the text once for each language.
+    # Without a mail server, the gateway prints its emails. This email contains the text once per language.
     assert production.gateway.said.count(ANNOUNCEMENT) == 2
 
     production.advance(HOUR_S)

@@ -1,4 +1,4 @@
-"""Leases, backoff and giving up in the job queue, and the mails and SMS on it, on both engines."""
+"""Tests for job queue leases, backoff and giving up, and for queued emails and SMS, on both database engines."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def warnings(database):
 
 
 def attempt_with(database, error, *, is_seen_before=False):
-    """Run an attempt that ends in an error, if the job is due. Return whether the attempt began its costly part."""
+    """Run a failing attempt if the job is due, and return whether its expensive part started."""
     attempt = take(database)
     has_begun = False
 
@@ -73,7 +73,7 @@ def test_one_gateway_gets_a_job_and_another_gets_it_only_after_the_lease_has_run
     pass_time(database, VIDEO_COPY.lease_us)
     assert take(database).faults == 1
 
-    # The first gateway was only frozen, and must not end the second one's lease.
+    # The first gateway was only frozen. When it wakes up, it must not release the second gateway's lease.
     database.run(queue.postpone, first, 0)
     assert take(database) is None
 
@@ -157,7 +157,7 @@ def test_work_from_a_clock_that_was_hours_ahead_is_due_once_the_clock_is_right(d
     def correct_moments():
         database.run(lambda: Moments(Spans(*[DAY_US] * 9)).limit(now(), is_confirmed=False))
 
-    # This job is older than the wrong clock, but is scheduled again by it.
+    # This job was created before the clock went wrong, but is rescheduled using the wrong time.
     database.run(queue.add, jobs.REWIND, SUBJECT)
     pass_time(database, DAY_US)
     database.run(lambda: queue.schedule(jobs.REWIND, SUBJECT, now() + MINUTE_US, account_id=alice.account_id))
@@ -168,7 +168,7 @@ def test_work_from_a_clock_that_was_hours_ahead_is_due_once_the_clock_is_right(d
     assert take_mail(database).kind == "receipt"
     assert take(database, jobs.REWIND)
 
-    # Later corrections leave the backoff alone.
+    # Later clock corrections don't affect the backoff.
     assert attempt_with(database, CopiesUnreachable(name="a"))
     correct_moments()
     assert take(database) is None
@@ -204,7 +204,7 @@ def test_finding_the_next_job_and_a_round_of_upkeep_take_no_longer_in_a_long_que
 
 
 def take_mail(database):
-    """Return the next mail that may leave now, or None."""
+    """Return the next email that is due to be sent, or None."""
     while database.read(notices.is_any_due):
         if digest := database.run(notices.take, 1, None, UTC):
             return digest

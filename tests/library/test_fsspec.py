@@ -1,4 +1,4 @@
-"""Run fsspec's own suite against a real cluster, and test what that suite leaves out."""
+"""Run fsspec's test suite against a real cluster, with extra tests for what it doesn't cover."""
 
 from __future__ import annotations
 
@@ -168,7 +168,7 @@ class TestDrive(Fixtures):
                 far.put(str(tmp_path / "up"), "/many", recursive=True, callback=sent)
                 far.get("/many/*", f"{tmp_path}/down/", callback=fetched)
         assert {path.name: path.read_bytes() for path in (tmp_path / "down").iterdir()} == contents
-        assert line.down.reads < 300  # with a call for each file there are over 1,000
+        assert line.down.reads < 300  # one request per file would take over 1,000 reads
         assert (sent.value, sent.size, fetched.value, fetched.size) == (202, 202, 201, 201)
 
     def test_listed_pairs_may_rename_files(self, fs: DriveFileSystem, tmp_path: Path) -> None:
@@ -181,7 +181,7 @@ class TestDrive(Fixtures):
         with pytest.raises(FileNotFoundError):
             fs.get(["/pairs/a", "/pairs/missing"], f"{tmp_path}/new/")
 
-    @pytest.mark.filterwarnings("ignore::ResourceWarning")  # fsspec leaves its cache file to the garbage collector
+    @pytest.mark.filterwarnings("ignore::ResourceWarning")  # fsspec never closes its cache file explicitly
     def test_blockcache_fetches_a_block_once(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         content = os.urandom(300_000)
         fs.pipe("/blocks", content)

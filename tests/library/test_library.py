@@ -1,4 +1,4 @@
-"""Use a real cluster through `cloudgrpc.Drive`, as a program does."""
+"""Tests for `cloudgrpc.Drive` against a real cluster."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ MIB = 1 << 20
 
 @pytest.fixture
 def user(calm: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> User:
-    """A new user who has signed in with the shell."""
+    """A new user who is signed in to the command-line client."""
     monkeypatch.chdir(tmp_path)
     for name in ("XDG_CONFIG_HOME", "XDG_CACHE_HOME"):
         monkeypatch.setenv(name, str(tmp_path / name))
@@ -54,7 +54,7 @@ def drive(user: User) -> Iterator[Drive]:
 
 @pytest.fixture
 def line(calm: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
-    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that all traffic passes the line
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # send all traffic through the proxy
     with Line(int(calm.address.rpartition(":")[2])) as line:
         yield line
 
@@ -82,7 +82,7 @@ def python(program: str) -> list[str]:
 
 def test_the_examples_print_what_their_comments_say(user: User) -> None:
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]["fsspec.specs"]
-    Path("cloudgrpc-0.dist-info").mkdir()  # as pip leaves it
+    Path("cloudgrpc-0.dist-info").mkdir()  # simulate a pip install
     Path("cloudgrpc-0.dist-info/entry_points.txt").write_text(f"[fsspec.specs]\ncloudgrpc = {declared['cloudgrpc']}\n")
     Path("config.toml").write_text("[another_program]\n")
     program = "\n".join(text for kind, text in blocks(PAGES["docs/programming/python.md"]) if kind == "python")

@@ -60,7 +60,7 @@ assert sessions.Session is Session
 assert Config().logging.level
 """
 
-# All public names of these modules in version 0.1.0, before they moved.
+# Every public name that these modules had in version 0.1.0, before they were moved.
 NAMES = {
     "clients": "",
     "clients.address": "SHARED ID WILD Address ROOT SHARED_LIST address_of is_pattern matcher literal_start",

@@ -1,4 +1,4 @@
-"""A Python program keeps its files on the drive, with the production defaults."""
+"""Scenario with production defaults: a Python program stores files in a user's drive."""
 
 import pytest
 

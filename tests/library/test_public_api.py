@@ -1,4 +1,4 @@
-"""Hold the public Python API to public_api.txt. A line there may be added, but never changed or removed."""
+"""Check the public Python API against public_api.txt. Lines may be added to it, but never changed or removed."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ def methods(kind: type) -> dict[str, inspect.Signature]:
 
 
 def signatures() -> Iterator[str]:
-    """Yield the API. An optional keyword has its own line, so that a new one changes no line."""
+    """Yield the public API, one line at a time.
+
+    Each optional keyword argument gets its own line, so adding one doesn't change any existing line.
+    """
     yield from cloudgrpc.__all__
     for name, signature in methods(Drive).items():
         _, *every = signature.parameters.values()

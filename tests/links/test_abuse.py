@@ -1,4 +1,4 @@
-"""The meter of links, reports, and what operators do about them, over real HTTP and on both engines."""
+"""Tests for link traffic metering, abuse reports and moderation, over real HTTP on both database engines."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ ADDRESSES = (f"192.0.2.{number}" for number in itertools.count(1))
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])
 def drive(request, make_shared_cluster):
-    """A drive whose accounts have 40 MB, and whose links may send 41 MB a day. Its day has just begun."""
+    """A cluster with a 40 MB quota and 41 MB of daily link traffic per account, just after midnight."""
     settings = {"links_daily_mb": 1, "links_daily_quotas": 1, "drive_new_account_mb": 40, "gateway_behind_proxy": True}
     database = request.getfixturevalue("postgres").fresh_database() if request.param == "postgres" else None
-    settings |= {**CALM, "cluster_offline_after_s": 7 * DAY_S}  # longer than all moves of the clock together
+    settings |= {**CALM, "cluster_offline_after_s": 7 * DAY_S}  # longer than all clock advances combined
     cluster = make_shared_cluster(nodes=1, movable=True, database=database, web_port=free_port(), **settings)
     cluster.advance(DAY_S - cluster.rows("SELECT created_at FROM cluster")[0][0] // 10**6 % DAY_S + 60)
     return cluster
@@ -72,7 +72,7 @@ def told(owner):
 
 
 def counted(owner, min_bytes):
-    """Wait until the account's links have sent this much, and return its figures."""
+    """Wait until the account's links have sent `min_bytes`, then return today's and total bytes sent."""
     owner.cluster.wait(lambda: int(queue(owner)["busiest"][0]["sent_bytes"]) >= min_bytes, what="the count")
     (figures,) = queue(owner)["busiest"]
     return int(figures["today_bytes"]), int(figures["sent_bytes"])
@@ -97,7 +97,7 @@ def test_ranges_zips_pages_and_pictures_are_counted_for_link_and_account(owner):
 
 @contextmanager
 def begun(address):
-    """Begin a download that advances only as it is read."""
+    """Start a download that only progresses as the response is read."""
     url = urlsplit(address)
     with closing(http.client.HTTPConnection(url.netloc)) as line:
         line.connect()
@@ -144,10 +144,10 @@ def test_a_stranger_who_uses_up_the_allowance_pauses_the_links_for_nobody_else(o
     assert [status("198.51.100.1"), status("198.51.100.2")] == [429, 200]
     counted(owner, 63 * MB)
     assert status("198.51.100.2") == 429
-    with suppress(requests.RequestException):  # its last megabytes may be cut
+    with suppress(requests.RequestException):  # the last few megabytes may be cut off
         status("198.51.100.3")
     counted(owner, 82 * MB)
-    assert status("198.51.100.4") == 429  # twice the allowance
+    assert status("198.51.100.4") == 429  # twice the allowance has been used
 
 
 def test_many_small_visitors_who_use_up_the_allowance_pause_the_links_for_all(owner):
@@ -321,7 +321,7 @@ def test_a_folder_in_the_trash_is_taken_down_with_all_below_it_but_empty_files(o
 
 
 def can_link(owner, data):
-    """Return whether the owner can link this content under a new name."""
+    """Return whether the owner can upload this content under a new name and create a link to it."""
     try:
         owner.link(owner.upload(f"again {next(ADDRESSES)}", data).file_id)
     except grpc.RpcError as error:
@@ -395,7 +395,7 @@ def test_an_operator_narrows_the_takedown_of_a_folder_to_the_files_that_they_nam
     owner.upload("bad", BAD, folder=owner.mkdir("kit", folder))
     owner.upload("good", b"a wedding", folder=folder)
     link = owner.link(folder)
-    # The owner's own report of a harmless file does not hide the report of the whole folder.
+    # The owner reporting a harmless file must not mask the report against the whole folder.
     report(f"{link.url}/good")
     report(link.url)
     assert "(2 unique files)" in decide(owner, "take-down", link)
@@ -461,7 +461,7 @@ def test_the_address_for_a_player_counts_against_the_allowance(owner):
 
 
 class Member:
-    """Somebody who has joined a folder by an invitation link, with every way in which they can get its photo."""
+    """A user who joined a folder through an invitation link, with helpers to fetch its photo in every possible way."""
 
     def __init__(self, owner):
         self.folder = owner.mkdir("club")
@@ -476,7 +476,7 @@ class Member:
         self.address = self.app.ocs("POST", "/apps/dav/api/v1/direct", fileId=self.number)["url"]
 
     def received_bytes(self):
-        """Try each way of downloading, and return how many bytes each one gave."""
+        """Try every download method, and return the number of bytes received from each."""
         pages = {
             "file": f"/files/{self.file_id}/a",
             "thumbnail": f"/thumbnails/{self.file_id}",

@@ -1,4 +1,4 @@
-"""Albums, links to several files, and their galleries, over real HTTP on both engines."""
+"""Tests for albums, multi-file links and their galleries, over real HTTP on both database engines."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from support.media_files import is_upright, jpeg
 
 
 def photo(user, name, day=1, folder=""):
-    """Upload a photo whose date is the same before and after the gateway has read its content."""
+    """Upload a photo whose date stays the same once the gateway has read its metadata."""
     taken = datetime(2024, 3, day, 12, tzinfo=UTC)
     picture = jpeg(f"{taken:%Y:%m:%d %H:%M:%S}", size=(160, 120), seed=day)
     changed = pb.FileAttributes(modified_ns=int(taken.timestamp()) * 10**9)

@@ -1,4 +1,4 @@
-"""Tables of what a link's terms allow, which requests count as downloads, and which tokens open a link."""
+"""Table-driven tests for link permissions, which requests count as downloads, and which tokens open a link."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Public links over real HTTP, on both engines."""
+"""Tests for public links, over real HTTP on both database engines."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def owner(calm_on_either):
 
 @pytest.fixture
 def folder(owner):
-    """The folder /private/photos with a.bin and trip/é #1.txt. Beside it lies secret.txt."""
+    """The folder /private/photos, containing a.bin and trip/é #1.txt, with secret.txt next to it."""
     above = owner.mkdir("private")
     owner.upload("secret.txt", b"secret", folder=above)
     folder = owner.mkdir("photos", above)
@@ -199,7 +199,7 @@ def test_a_running_download_ends_with_its_link(movable):
 
 def test_one_download_is_one_also_for_fifty_at_once_and_can_be_resumed(owner, file):
     link = owner.link(file, max_downloads=1)
-    # These use nothing up, and make the gateway open all its connections to the database.
+    # HEAD requests don't count as downloads. They make the gateway open all its database connections.
     assert at_once(50, lambda: requests.head(f"{link.url}?download=1")) == [200] * 50
     with ExitStack() as stack:
         lines = [stack.enter_context(connection(link.url)) for _ in range(50)]
@@ -268,7 +268,7 @@ def test_a_download_manager_without_cookies_takes_over_and_resumes_again_and_aga
     browser.get(button, stream=True).close()
     with requests.get(button, stream=True) as answer:
         received, tag = answer.raw.read(4 << 20), answer.headers["ETag"]
-    assert fetch(url, Range=f"bytes={len(received)}-").status_code == 410  # a neighbour
+    assert fetch(url, Range=f"bytes={len(received)}-").status_code == 410  # someone else on the same IP address
     while len(received) < len(data):
         headers = {"Range": f"bytes={len(received)}-", "If-Match": tag}
         with requests.get(f"{url}?download=1", headers=headers, stream=True) as answer:
@@ -424,7 +424,7 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     assert guess(locked, "right", "192.0.2.1").ok
     assert at_once(8, lambda: guess(locked, "wrong", "192.0.2.1")) == [403] * 2 + [429] * 6
     assert "Try again in 30 min" in guess(locked, "right", "192.0.2.1").text
-    with connection(locked) as line:  # some proxies add a line of their own after the visitor's
+    with connection(locked) as line:  # some proxies add their own header line after the visitor's
         line.putrequest("POST", urlsplit(locked).path)
         for address in ("192.0.2.9", "192.0.2.1"):
             line.putheader("X-Forwarded-For", address)
@@ -447,7 +447,8 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     cluster.kill_gateway()
     with MailServer(Certificate.make(tmp_path)) as server:
         cluster.start_gateway(links_enabled=False, upkeep_round_s=0.3, **server.variables())
-        assert re.findall(r"/Dépôt/(\w+)", server.mail_to(owner.email).part("plain")) == ["a", "b"] * 2  # languages
+        # once per language
+        assert re.findall(r"/Dépôt/(\w+)", server.mail_to(owner.email).part("plain")) == ["a", "b"] * 2
         assert owner.email in server.mail_to("b@example.org").part("plain")
         cluster.wait(lambda: not cluster.rows("SELECT * FROM notice"))
         assert len(server.received) == 2

@@ -1,4 +1,4 @@
-"""A link's visitor sends a large file in pieces, under the same rules as in one request."""
+"""Tests for resumable uploads of large files through a link, which follow the same rules as single-request uploads."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Links that give pictures and videos without the position where they were taken."""
+"""Tests for links that strip the location from photos and videos."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_a_video_loses_its_position_and_keeps_its_frames(ending, tmp_path):
     film = video(size=(64, 48), seconds=0.4, ending=ending, position=DOUALA)
     has_position, frames = probed(film, tmp_path)
     assert (has_position, probed(cleaned(film), tmp_path)) == (True, (False, frames))
-    with pytest.raises(position.Uncleanable):  # as if the track were that of an action camera's receiver
+    with pytest.raises(position.Uncleanable):  # simulate an action camera's GPS track
         cleaned(film.replace(b"vide", b"meta"))
 
 
@@ -113,7 +113,7 @@ def box(kind, *contents):
 
 
 def heif_items(extent_count):
-    """Return the description of one picture that lies in this many pieces."""
+    """Return a HEIF meta box describing one image that is split into `extent_count` extents."""
     places = b"\1\0\0\0\x11\x11" + struct.pack(">HHHHBH", 1, 1, 0, 0, 0, extent_count) + bytes(3 * extent_count)
     return box(b"meta", bytes(4), box(b"hdlr", bytes(8), b"pict"), box(b"iinf"), box(b"iloc", places))
 
@@ -128,7 +128,7 @@ def test_a_heif_with_endless_tables_is_refused():
 
 def test_every_way_to_download_gives_the_same_copy(user):
     folder, picture = user.mkdir("trip"), PICTURES["JPEG"]()
-    # Its position lies across the border of two chunks.
+    # The video's location data spans a chunk boundary.
     frames = content(CHUNK - 35)
     film = (
         b"\0\0\0\x10ftypisom\0\0\0\0"

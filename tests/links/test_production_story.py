@@ -1,4 +1,4 @@
-"""A stranger opens a link, with the production defaults."""
+"""Scenario with production defaults: a visitor opens a link."""
 
 import pytest
 import requests

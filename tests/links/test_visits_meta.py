@@ -1,4 +1,4 @@
-"""Tables of when a link opens, when it stops a running transfer, and what counts against its limit on downloads."""
+"""Table-driven tests for opening links, stopping transfers in progress, and enforcing download limits."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def download_manager(content, *, has_tag):
     return Downloader("", resumer=f"address {content}", content=content, has_tag=has_tag)
 
 
-# The browser "first" has downloaded the film. These requests follow some days later.
+# The browser "first" has already downloaded the film. The requests are made `days` days later.
 @pytest.mark.parametrize(
     ("limit", "days", "requests", "downloads"),
     [

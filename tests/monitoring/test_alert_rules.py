@@ -1,4 +1,4 @@
-"""Test when the operator gets a message."""
+"""Tests for when alerts are sent to the admin."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FULL = concerns.PoolFull(share="95%", deleted_bytes=0)
 
 
 def messages(minutes, state=None):
-    """Return the minute and the message of all that is sent. `minutes`: the concerns of each."""
+    """Return (minute, message) for each message sent. `minutes` lists the warnings seen in each minute."""
     state, sent = state or alerts.AlertState(), []
     for minute, seen in enumerate(minutes):
         now = START + minute * MINUTE_US

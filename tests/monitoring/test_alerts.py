@@ -1,4 +1,4 @@
-"""Test the alerts of a real gateway, with a real mail server and a webhook."""
+"""Tests for alerts from a real gateway, using a real mail server and a webhook."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_an_unverified_connection_to_postgres_is_in_status_metrics_and_alerts(
     cluster = make_cluster(
         nodes=0,
         database=postgres_database,
-        database_host=f"{HOST},standby.invalid",  # the first one answers, so the second is never looked up
+        database_host=f"{HOST},standby.invalid",  # the first host responds, so the second is never resolved
         http_port=port,
         alerts_webhook_url=httpserver.url_for("/topic"),
         alerts_delay_s=0.3,
@@ -121,7 +121,8 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
     cluster.gateway.start()
     cluster.wait_ready(cluster.gateway, cluster.port)
     filler = Path(f"/proc/{cluster.gateway.pid}/root{cluster.data}/filler")
-    shutil.copytree(filler.with_name("secrets"), cluster.data / "secrets", dirs_exist_ok=True)  # for `admin`
+    # `admin` needs the secrets
+    shutil.copytree(filler.with_name("secrets"), cluster.data / "secrets", dirs_exist_ok=True)
     cluster.start_nodes("node1", "node2")
 
     def told(part, words):
@@ -137,7 +138,7 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
         with suppress(OSError), filler.open("ab", buffering=0) as file:
             while file.write(bytes(1 << 20)):
                 pass
-        with suppress(grpc.RpcError):  # until the space that SQLite has taken is used up, too
+        with suppress(grpc.RpcError):  # use up the space SQLite has already allocated
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"{os.urandom(8).hex()}@example.org"), timeout=CALL_S)
         return told("New", "The database isn't working")
 
@@ -183,7 +184,7 @@ def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, t
 def test_the_status_stops_reporting_a_proxy_as_soon_as_it_runs(make_cluster, tmp_path):
     port = free_port()
     certificate = Certificate.make(tmp_path)
-    # The alerts look once at the start, and not again during this test.
+    # The alert check runs once at startup, and not again during this test.
     alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 3600}
     cluster = make_cluster(nodes=0, gateway_behind_proxy=True, web_public_url=f"https://127.0.0.1:{port}", **alerts)
     cluster.wait(lambda: "proxy_down" in admin_json(cluster, "--status")["warning_codes"], what="the dead proxy")

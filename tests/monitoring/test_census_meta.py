@@ -1,6 +1,6 @@
-"""The totals of a small drive: chunks by the state of their copies, files, and payments by status.
+"""Tests for cluster totals: chunks by replication state, files, and payments by status.
 
-Tested on both engines.
+These run on both database engines.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ pytestmark = [
     pytest.mark.quick,
     pytest.mark.usefixtures("keyring"),
     pytest.mark.usefixtures("unsealed"),
-]  # encryption would make chunks longer than the tests say
+]  # encryption would make the chunks larger than the tests expect
 
 
 @pytest.fixture
 def alice(database: Meta) -> Caller:
-    """Create a person and three nodes for the person's files."""
+    """Create a user, and three nodes to store their files."""
     person = database.enroll()
     for node in NODES:
         database.add_node(node)
@@ -85,9 +85,9 @@ def test_what_no_file_needs_is_not_counted(database: Meta, alice: Caller) -> Non
 
 
 def test_chunks_are_counted_as_one_by_one(database: Meta, alice: Caller) -> None:
-    """Compare the counts with a simple calculation, for random copies in random states."""
+    """Compare the counts with a naive calculation, using randomly placed copies in random states."""
     draw = random.Random(5)
-    placed: list[tuple[str, str]] = []  # the database would sort them by their IDs, which the seed does not decide
+    placed: list[tuple[str, str]] = []  # the database would order these by ID, which the seed doesn't control
     for name in range(40):
         length, holders = draw.randint(1, 9), draw.sample(NODES, draw.randint(1, 3))
         (chunk_id,) = database.chunks_of(database.put(alice, f"f{name}", length, on=holders))
@@ -108,7 +108,7 @@ def test_chunks_are_counted_as_one_by_one(database: Meta, alice: Caller) -> None
         sum(lacking.values()),
         sum(copies * lengths[chunk_id] for chunk_id, copies in lacking.items()),
     )
-    assert min(told(count(database))) > 0  # every number must be above 0, or this test proves little
+    assert min(told(count(database))) > 0  # the test proves little if any count is 0
 
 
 def test_only_live_files_are_counted(database: Meta, alice: Caller) -> None:

@@ -1,4 +1,4 @@
-"""Warnings for operators, and the health of the cluster as one number."""
+"""Tests for admin warnings and the cluster's overall health score."""
 
 from __future__ import annotations
 

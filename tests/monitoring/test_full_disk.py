@@ -1,4 +1,4 @@
-"""Test a gateway and a node that start on a disk which is filled to the last byte."""
+"""Tests for starting a gateway and a node on a completely full disk."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ MOVE_TO_SMALL_DISK = 'cd "$0"; mount -t tmpfs -o size=64m tmpfs "$0"; cp -a . "$
 
 @contextmanager
 def small_disk(cluster: Cluster) -> Iterator[Path]:
-    """Move the data of a stopped cluster onto a small disk that only its processes see. Yield a way to that disk."""
+    """Move a stopped cluster's data to a small disk, and yield a path to that disk.
+
+    The disk is only mounted for the cluster's own processes.
+    """
     words = [installed("unshare"), "--mount", "sh", "-ec", MOVE_TO_SMALL_DISK, str(cluster.data)]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
         assert holder.stdout.readline()

@@ -1,4 +1,4 @@
-"""Grafana accepts our dashboard. That its metrics exist is tested in tests/monitoring/test_metrics.py."""
+"""Check that the Grafana dashboard is valid. tests/monitoring/test_metrics.py checks that its metrics exist."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_the_data_source_is_chosen_where_it_is_imported() -> None:
 
 def test_every_panel_has_its_own_id_title_and_place() -> None:
     assert len({panel["id"] for panel in PANELS}) == len(PANELS)
-    assert len({panel["title"] for panel in PANELS}) >= len(PANELS) - 2  # two may be repeated, such as "Health"
+    assert len({panel["title"] for panel in PANELS}) >= len(PANELS) - 2  # allow two duplicates, such as "Health"
     taken: set[tuple[int, int]] = set()
     for panel in PANELS:
         place = panel["gridPos"]

@@ -1,4 +1,4 @@
-"""A drive at home says which disk has died, and raises no alarm for the time in which it was off."""
+"""Test that a home server reports which disk has failed, and doesn't warn about time spent switched off."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_an_idle_node_notices_that_its_disk_opens_no_file(make_cluster):
 
 def test_days_without_power_cause_no_warning_about_proofs_or_mails(make_production):
     cluster = make_production(nodes=2, mail_print_codes=False)
-    # The mail about the last link has to wait for its turn.
+    # This leaves the email for the last link waiting in the queue.
     for _ in range(3):
         admin(cluster, "sign-in-link", MOTHER)
         cluster.run_round("notices")

@@ -1,4 +1,4 @@
-"""Test the HTTP endpoints of a gateway and a node: metrics, health checks, and the dashboard for Grafana."""
+"""Tests for the gateway's and nodes' HTTP endpoints (metrics and health checks) and the Grafana dashboard."""
 
 from __future__ import annotations
 
@@ -48,14 +48,14 @@ METRIC = re.compile(r"\b(?:cloudgrpc|process)_[a-z_]+\b")
 MIB = 1 << 20
 # Metrics that the Grafana dashboard does not show.
 UNTOLD = {
-    # The dashboard shows `revenue`, which has the same figure for each currency.
+    # The dashboard shows `revenue` instead, which reports the same figure per currency.
     "cloudgrpc_revenue_xaf",
     "cloudgrpc_request_seconds",  # the dashboard shows its buckets, sum and count instead
 }
 
 QUEUE = "cloudgrpc_database_queue,lane=read"
 
-Figures = dict[str, float]  # values of one scrape, by name and labels in Prometheus' notation
+Figures = dict[str, float]  # the values from one scrape, keyed by Prometheus metric name and labels
 
 
 class Site:
@@ -86,7 +86,7 @@ class Site:
 
 
 def figures_of(text: str) -> Figures:
-    """Parse metrics. This fails if they are not in Prometheus' format."""
+    """Parse metrics, failing if they aren't in the Prometheus format."""
     return {
         sample.name + "".join(f",{name}={value}" for name, value in sorted(sample.labels.items())): sample.value
         for family in text_string_to_metric_families(text)
@@ -260,7 +260,7 @@ def test_a_database_that_hangs_does_not_hold_up_a_scrape(tmp_path: Path, monkeyp
     first, second = asyncio.run(scrapes())
     assert [one["cloudgrpc_database_up"] for one in (first, second)] == [0, 0]
     assert first["cloudgrpc_database_busy_threads,lane=read"] == db.READERS
-    # Only two reads wait: one for the metrics and one for readiness. The second scrape waits for the same two.
+    # Only two reads are queued: one for the metrics and one for readiness. The second scrape reuses them.
     assert second[QUEUE] == 2
 
 
@@ -287,7 +287,7 @@ def gateway_figures(folder: Path) -> GatewayFigures:
     return GatewayFigures(Meters(), database, overviews, Readiness(nodes), {})
 
 
-# Compare all places that report the same figures. This is the last test, because it stops a node.
+# Compare every source that reports the same figures. This test must run last, because it stops a node.
 
 
 def test_status_metrics_and_a_recount_agree_whatever_happened(site: Site, alice: User) -> None:

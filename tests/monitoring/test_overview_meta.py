@@ -1,4 +1,4 @@
-"""What operators see of the cluster: totals, nodes and accounts. Tested on both engines."""
+"""Tests for the admin's overview of totals, nodes and accounts, on both database engines."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_an_account_that_was_removed_is_not_counted(database: Meta) -> None:
 def test_payments_count_on_the_day_they_were_begun_and_money_on_the_day_it_came(database: Meta) -> None:
     alice = database.enroll()
     told, today = figures(database), 0
-    while told.asked_at // DAY * DAY != today:  # repeated if midnight has passed in between
+    while told.asked_at // DAY * DAY != today:  # retry if midnight passed in the meantime
         today = told.asked_at // DAY * DAY
         database.sql("DELETE FROM payment")
         pay(database, alice, "1", "completed", begun=today - SECOND, completed=today)
@@ -97,7 +97,7 @@ def test_payments_count_on_the_day_they_were_begun_and_money_on_the_day_it_came(
         told = figures(database)
     assert told.payments_today == {"completed": 1, "pending": 1}
     assert told.revenue_today == {"XAF": 20}
-    assert told.promised_bytes == told.allocated_bytes + GB  # storage of an open payment counts as promised, too
+    assert told.promised_bytes == told.allocated_bytes + GB  # includes the pending payment's storage
 
 
 def test_payments_that_wait_for_an_operator_are_counted(database: Meta) -> None:
@@ -134,7 +134,7 @@ def test_accounts_are_listed_the_newest_first_with_files_and_sessions(database: 
 
 def test_pages_of_accounts_give_each_once(database: Meta) -> None:
     people = [database.enroll().email for _ in range(7)]
-    database.sql("UPDATE account SET created_at = 1")  # all at the same time, as after an import
+    database.sql("UPDATE account SET created_at = 1")  # identical timestamps, as after an import
     found, after = list[str](), None
     for _ in range(4):
         page, after = database.read(users.page, "", after, 2)

@@ -1,4 +1,4 @@
-"""An operator learns that a node is silent, with the production defaults."""
+"""Scenario with production defaults: an admin finds out that a node has stopped responding."""
 
 import pytest
 

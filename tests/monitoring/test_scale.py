@@ -1,6 +1,6 @@
-"""Operators get right answers from a gateway with 100,000 files of 1,000,000 chunks, and its memory stays bounded.
+"""Test that a gateway with 100,000 files and 1,000,000 chunks reports correct figures in bounded memory.
 
-scripts/bench/scale.py measures the times on a large drive.
+For timings on a large cluster, see scripts/bench/scale.py.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ FOLDERS, FILES, CHUNKS_OF_A_FILE, ACCOUNTS, EVENTS = 1_000, 100_000, 10, 1_000, 
 CHUNKS = FILES * CHUNKS_OF_A_FILE
 CHUNK_BYTES = 4096
 NODES = 4
-MAX_MIB = 600  # of the gateway; SQLite caches 64 MB for each of its five connections
+MAX_MIB = 600  # the gateway's memory limit; SQLite caches 64 MB for each of its five connections
 
-# {one} counts from 0. md5 turns it into IDs that are as evenly distributed as random ones.
+# The column "one" counts up from 0. md5 turns it into IDs that are as evenly distributed as random ones.
 SERIES = "WITH RECURSIVE series(one) AS (SELECT 0 UNION ALL SELECT one + 1 FROM series WHERE one < {count} - 1) "
 FILL = [
     (
@@ -95,7 +95,7 @@ FILL = [
 CALM = {
     "drive_new_account_mb": 8192,
     "upkeep_round_s": 5,
-    "upkeep_inventory_s": 1_000_000,  # never during the test, because the nodes do not have these chunks
+    "upkeep_inventory_s": 1_000_000,  # must not run, because the nodes don't have these chunks
     "upkeep_scrub_days": 10_000,
     "upkeep_event_days": 36_000,
     "cluster_heartbeat_s": 5,
@@ -117,7 +117,7 @@ def test_a_million_chunks_are_counted_and_reported_in_bounded_memory(
     cluster.wait(lambda: len(cluster.online()) == NODES, what="all nodes online")
 
     check_status(cluster)
-    # From now on, the status comes from the totals that maintenance keeps.
+    # From here on, the status uses the totals precomputed by maintenance.
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM audit_range LIMIT 1"), 600, "the first totals")
     check_status(cluster)
     check_lists(cluster, alice)
@@ -142,7 +142,7 @@ def check_lists(cluster: Cluster, alice: User) -> None:
     details = admin.GetUserDetails(pb.UserDetailsRequest(admin_key=key, user_id=alice.email), timeout=CALL_S)
     assert details.user.file_count == FILES
 
-    # The first reader gives the inserted events their numbers.
+    # The first read assigns sequence numbers to the inserted events.
     list(admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=key, stop_at_end=True), timeout=600))
     events = admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=key, after_id=EVENTS // 2), timeout=CALL_S)
     assert len(list(islice(events, 1000))) == 1000
@@ -150,7 +150,7 @@ def check_lists(cluster: Cluster, alice: User) -> None:
 
 
 def fill(cluster: Cluster, alice: User) -> None:
-    """Insert the rows of all files and chunks into the database. The nodes have none of these chunks."""
+    """Insert rows for all files and chunks directly into the database, without storing anything on nodes."""
     ((root,),) = cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{alice.user_id}'")
     place = cluster.data / "metadata.sqlite3"
     opened: Any = cluster._connect() if cluster.database else sqlite3.connect(place, timeout=60)
@@ -164,7 +164,7 @@ def fill(cluster: Cluster, alice: User) -> None:
                 told = statement.format(account=alice.user_id, root=root)
                 if cluster.database:
                     cursor.execute(SERIES.format(count=count) + told)
-                else:  # Python opens a transaction for SQLite only if the statement begins with INSERT
+                else:  # Python's sqlite3 only opens a transaction if the statement starts with INSERT
                     into, _, selected = told.partition("SELECT")
                     cursor.execute(f"{into} {SERIES.format(count=count)} SELECT{selected}")
             used = FILES * CHUNKS_OF_A_FILE * CHUNK_BYTES
@@ -175,4 +175,4 @@ def fill(cluster: Cluster, alice: User) -> None:
         if cluster.database:
             connection.autocommit = True
             with closing(connection.cursor()) as cursor:
-                cursor.execute("VACUUM ANALYZE")  # PostgreSQL would do this itself after a while
+                cursor.execute("VACUUM ANALYZE")  # PostgreSQL would eventually do this by itself

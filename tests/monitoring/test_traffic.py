@@ -1,4 +1,4 @@
-"""The record of a gateway's traffic in the last day."""
+"""Tests for the record of a gateway's traffic over the last 24 hours."""
 
 from __future__ import annotations
 

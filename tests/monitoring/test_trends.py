@@ -1,4 +1,4 @@
-"""Estimates of the time left, from how fast the remaining work has shrunk."""
+"""Tests for estimating the time left from how quickly the remaining work is shrinking."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def samples(points: Points) -> list[Sample]:
         ([(0, 100), (10, 120)], UNKNOWN),
         ([(0, 100), (10, 50)], 10),
         ([(0, 100), (60, 100), (70, 50)], 10),  # the first minute without progress does not count
-        ([(0, 100), (10, 90), (20, 190), (30, 180)], 270),  # 100 were added meanwhile, and 20 were done in 30 s
+        ([(0, 100), (10, 90), (20, 190), (30, 180)], 270),  # 100 added along the way, 20 done in 30 s
         ([(0, 100), (10, 0)], 0),
     ],
 )

@@ -1,4 +1,4 @@
-"""When many calls fail at once on one connection, its failure is diagnosed only once."""
+"""Test that a connection failure is diagnosed only once when many concurrent requests fail."""
 
 from __future__ import annotations
 

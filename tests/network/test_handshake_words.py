@@ -1,4 +1,4 @@
-"""Plain words for gRPC's messages about failed TLS handshakes."""
+"""Tests for translating gRPC's TLS handshake errors into plain language."""
 
 from __future__ import annotations
 

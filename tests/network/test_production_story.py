@@ -1,4 +1,4 @@
-"""A customer on a broken line goes on, with the production defaults."""
+"""Scenario with production defaults: a customer's program recovers from a dropped connection."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Calls during which the server sends nothing for a long time stay open."""
+"""Test that requests stay open when the server sends nothing for a long time."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
     ping_s = 0.3
 
     def slow(request: bytes, _context: object) -> bytes:
-        time.sleep(5.5)  # gRPC sends one ping a second at most, and by default hangs up at the fifth
+        time.sleep(5.5)  # gRPC pings at most once a second, and by default disconnects at the fifth ping
         return request
 
     handler = grpc.method_handlers_generic_handler("Quiet", {"Slow": grpc.unary_unary_rpc_method_handler(slow)})

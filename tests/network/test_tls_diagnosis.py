@@ -1,4 +1,7 @@
-"""A proxy hangs up while its gateway restarts. That is an outage, which transfers retry, and no fault of TLS."""
+"""Test that a proxy disconnecting while its gateway restarts isn't diagnosed as a TLS error.
+
+It counts as an outage, so transfers are retried.
+"""
 
 import socket
 import socketserver

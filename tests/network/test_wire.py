@@ -1,4 +1,4 @@
-"""Our own packing and parsing of messages matches protobuf byte for byte."""
+"""Test that our hand-written message encoding and parsing match protobuf byte for byte."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 pytestmark = pytest.mark.quick
 
 SIZES = st.sampled_from([0, 1, 127, 128, 16_383, 16_384, 4 << 20])
-DATA = st.binary() | SIZES  # bytes, or a number of zero bytes, since hypothesis would print four million of them
+DATA = st.binary() | SIZES  # bytes, or a count of zero bytes, so that Hypothesis doesn't print 4 million of them
 
 
 @given(st.text("0123456789abcdef", max_size=40), st.lists(DATA, max_size=3), st.text(max_size=70))

@@ -1,4 +1,4 @@
-"""Test that a node's capacity is bounded by its disk and by the operator, and that only real storage is for sale."""
+"""Test that a node's capacity is capped by its disk and the admin's limit, and that only real storage is sold."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_a_huge_claim_is_bounded_by_the_disk_and_by_a_limit_that_outlives_restar
 
     assert GB // 2 < box()["capacity_bytes"] <= shutil.disk_usage(cluster.data).total
     assert admin_json(cluster, "--status")["pool"]["promisable_bytes"] == GB // 2 * 4
-    assert admin_json(cluster, "--status")["pool"]["zone_safe_bytes"] == 0  # all run on one machine
+    assert admin_json(cluster, "--status")["pool"]["zone_safe_bytes"] == 0  # all nodes share one machine
     assert "of 100.0 MB" in admin(cluster, "node", "limit", "box", "100MB", "--yes")
     cluster.stop("box")
     cluster.start_node("box", capacity_gb=1000)
@@ -136,7 +136,7 @@ def test_the_storage_that_is_safe_across_zones_follows_machines_and_zones(databa
     assert safe_bytes() == 2020 * GB
 
 
-@pytest.mark.parametrize("is_released", [False, True])  # released nodes name their machine only in heartbeats
+@pytest.mark.parametrize("is_released", [False, True])  # released versions only report the machine in heartbeats
 def test_a_silent_disk_stays_in_the_zone_of_its_rebooted_box_and_a_moved_disk_leaves_it(
     database: Any, is_released: bool
 ) -> None:
@@ -192,7 +192,7 @@ def test_a_distrusted_node_with_a_new_folder_is_trusted_only_when_none_of_its_ol
     database.run(nodes.register, introduction("pool", "another folder"))
     assert not database.events("node.trusted")
 
-    # An inventory marks the copies that the node does not list. A liar lists them all.
+    # An inventory marks the copies that the node doesn't list as bad. A dishonest node lists them all.
     if is_disk_empty:
         database.sql("UPDATE copy SET state = 'bad'")
     database.run(nodes.note_inventory, "pool", is_collecting=True, files=0, unknown=0)

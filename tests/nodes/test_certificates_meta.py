@@ -1,4 +1,4 @@
-"""A join code works for one key only, and a revoked certificate stays refused, even under concurrent calls."""
+"""Test that a join code works for only one key, and that a revoked certificate stays rejected, even in a race."""
 
 from __future__ import annotations
 
@@ -188,7 +188,8 @@ def test_who_is_removed_is_shut_out_in_the_same_transaction_and_is_told_so(datab
         join(database, "b2", digest="unused", key=OTHER_KEY)
     (told,) = details(database, "node.removed")
     assert told["serials"] == ["a1"]
-    # The next node of that name has a new certificate, which is revoked but does not belong to a removed node.
+    # A new node with the same name gets a new certificate. Revoking that certificate doesn't mark it as belonging to a
+    # removed node.
     invite(database, "another code")
     join(database, "c3", digest="another code")
     database.run(certificates.revoke, "node4", "bob")
@@ -273,7 +274,7 @@ def test_what_has_long_been_over_is_forgotten(database: Meta) -> None:
 
 
 class Office:
-    """The part of a gateway that lets nodes join. `do` runs a call from one host."""
+    """The part of a gateway that lets nodes join. `do` runs a request as if it came from the given host."""
 
     def __init__(self, meta: Meta, folder: Path, *, has_authority: bool = True) -> None:
         meta.run(schema.cluster_id)
@@ -406,7 +407,7 @@ def test_nodes_hear_whom_to_believe_and_who_did_not_is_known(office: Office) -> 
     office.authority.add_ca()
     assert office.do(office.joining.look()).behind == ["node4"]
     assert credentials.learn(office.joining.news("node4", bundle_digest(credentials.bundle)))
-    assert office.do(office.joining.look()).behind == ["node4"]  # the node has not reported the new authorities yet
+    assert office.do(office.joining.look()).behind == ["node4"]  # the node hasn't reported the new CAs yet
     assert office.joining.news("node4", bundle_digest(credentials.bundle)) == b""
     assert office.do(office.joining.look()).behind == []
     assert office.joining.news("node9", "") == b""  # a node that does not use TLS
@@ -454,7 +455,7 @@ def test_a_stolen_node_cannot_fill_the_list_of_certificates_and_keeps_no_other_f
         with pytest.raises(TooManyCertificates, match=node_id):
             office.do(office.joining.renew(node_id, credentials.serial, request))
     assert office.meta.run(Certificate.select().count) == 2 * CERTIFICATES_AT_ONCE
-    # The many certificates do not keep a replacement for the stolen node from joining.
+    # Reaching the certificate limit doesn't stop a replacement for the stolen node from joining.
     office.do(office.joining.revoke("bob", "node4"))
     assert office.join(office.invite("node4"), office.credentials("node4"))[0].certificate
 
@@ -487,5 +488,5 @@ def test_a_node_whose_certificate_is_not_renewed_is_told_of_once_for_each(databa
         asyncio.run(endings.tell())
     assert database.events("certificate.unrenewed") == 1
     assert asyncio.run(CertificateExpiry(database.database, None).look()) == []  # ignored without TLS
-    database.set_offline("node4")  # an offline node is reported already
+    database.set_offline("node4")  # offline nodes are already reported separately
     assert asyncio.run(endings.look()) == []

@@ -1,4 +1,4 @@
-"""A node's health: its score, the reason why it takes no chunks, and the error rate and latency of its calls."""
+"""Tests for node health: the score, the reason for not accepting chunks, and request error rate and latency."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.quick
 
 GB = 1 << 30
 WELL = Vitals(heartbeat_age_s=1, silence_s=1, free_bytes=GB, capacity_bytes=2 * GB, error_rate=0, latency_s=0.01)
-SETTINGS = Cluster()  # a heartbeat every 5 s, offline after 15 s, call timeout 10 s, least score for new chunks 0.3
+SETTINGS = Cluster()  # heartbeat every 5 s, offline after 15 s, 10 s timeout, minimum score 0.3 for new chunks
 GONE = NodeUnavailable(node_id="node1", reason="gone")
 
 
@@ -32,7 +32,7 @@ def look(settings: Cluster = SETTINGS, **vitals: Any) -> Health:
     return examine(dataclasses.replace(WELL, **vitals), settings)
 
 
-# The score
+# Score
 
 
 def test_a_node_that_lacks_nothing_has_the_whole_score() -> None:
@@ -98,7 +98,7 @@ def test_a_machine_that_is_merely_slow_still_takes_chunks() -> None:
     assert look(latency_s=1e9).reason == ""
 
 
-# The reason in words
+# Human-readable reason
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_an_offline_node_has_no_score_and_says_since_when(age_s: float, words: s
     assert (found.score, found.reason) == (0, f"offline: its last heartbeat was {words} ago")
 
 
-# Error rate and latency of calls
+# Request error rate and latency
 
 
 class Clock:
@@ -192,7 +192,7 @@ def test_many_calls_at_once_do_not_push_out_what_was_a_moment_ago(watch: NodeWat
         watch.note("node1", outcome)
     assert watch.error_rate("node1") == pytest.approx(0.5)
     clock.now += 600
-    assert watch.error_rate("node1") == 0  # too long ago to mean anything
+    assert watch.error_rate("node1") == 0  # old failures no longer count
 
 
 def test_a_node_that_starts_anew_has_no_past(watch: NodeWatch) -> None:
@@ -203,7 +203,7 @@ def test_a_node_that_starts_anew_has_no_past(watch: NodeWatch) -> None:
 
 
 class Slow:
-    """A node whose answer takes `takes_s` seconds on the test's clock."""
+    """A fake node that takes `takes_s` seconds on the test's clock to respond."""
 
     def __init__(self, clock: Clock, takes_s: float, error: CloudError | None = None) -> None:
         self.clock, self.takes_s, self.error = clock, takes_s, error
@@ -243,7 +243,7 @@ def test_a_reported_problem_keeps_its_code_and_facts() -> None:
 @pytest.mark.parametrize(
     ("code", "facts"),
     [
-        ("", ""),  # a released node
+        ("", ""),  # released versions send no code
         ("of_a_newer_node", "{}"),
         ("full", "{}"),
         ("full", "[1]"),

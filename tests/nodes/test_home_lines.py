@@ -1,4 +1,7 @@
-"""Run nodes on home lines, in network namespaces: behind NAT, slow and far, with changing addresses, and cut off."""
+"""Tests for nodes on home internet connections, simulated with network namespaces.
+
+They cover NAT, low bandwidth, high latency, changing IP addresses and outages.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +27,8 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-NOTICE_S = 60.0  # for a node to notice a dead line or a new address, and to be back
-# Shorter than the defaults, but long enough for a full line with a round trip of 300 ms.
+NOTICE_S = 60.0  # time for a node to detect a dead connection or a new IP address, and reconnect
+# Shorter than the defaults, but long enough for a saturated connection with a 300 ms round trip.
 BRISK: dict[str, Any] = {
     "cluster_heartbeat_s": 1,
     "cluster_offline_after_s": 6,
@@ -49,7 +52,10 @@ def nodes(cluster: HomeCluster) -> dict[str, pb.NodeInfo]:
 
 
 def wait_called(cluster: HomeCluster, node_id: str) -> None:
-    """Wait until the gateway calls the node. One that answers late when it registers begins with a tunnel."""
+    """Wait until the gateway connects to the node directly.
+
+    A node that responds too slowly during registration starts out using a tunnel.
+    """
     cluster.wait(lambda: nodes(cluster)[node_id].way == "inbound", what=f"{node_id} being called")
 
 
@@ -70,8 +76,8 @@ def checked(cluster: HomeCluster) -> Verdict:
 
 
 def health_and_check_agree(cluster: HomeCluster, nodes_away: int) -> bool:
-    """Return whether the reported health equals the result of `admin check`, with this many nodes away."""
-    # A check is costly, so the polling is slowed down.
+    """Return whether the reported health matches `admin check`, and `nodes_away` nodes are unreachable."""
+    # The check is expensive, so poll less often.
     time.sleep(0.3)
     found = checked(cluster)
     return found == reported(cluster) and found.nodes_away == nodes_away
@@ -79,7 +85,10 @@ def health_and_check_agree(cluster: HomeCluster, nodes_away: int) -> bool:
 
 @contextmanager
 def transferring(truth: Truth, rng: random.Random, sizes: list[int]) -> Iterator[None]:
-    """Upload and download in threads. A transfer may fail while a line is cut, but must never give wrong bytes."""
+    """Run uploads and downloads in background threads.
+
+    A transfer may fail while a connection is down, but must never return the wrong data.
+    """
     is_over, wrong = threading.Event(), []
 
     def upload(own: random.Random) -> None:

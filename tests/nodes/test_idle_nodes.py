@@ -1,4 +1,4 @@
-"""Test that the gateway leaves the line of an idle node quiet, with the production defaults."""
+"""Test that the gateway sends few requests to an idle node, using the production defaults."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
-# The node prints the name of each call that the gateway makes to it.
+# A launcher script that makes the node print the name of each request it gets from the gateway.
 TELLING_NODE = """
 import runpy
 from cloudgrpc.api.grpc.services.node_disk import NodeDiskService
@@ -47,13 +47,13 @@ def test_an_idle_node_is_not_asked_in_each_round(make_cluster: Callable[..., Clu
             cluster.wait(lambda before=before: cluster.heartbeats() != before)
             cluster.run_round("replication", "proofs")
 
-    # The first backup is stored and compared before the drive is idle.
+    # The cluster isn't idle until the first backup has been stored and compared.
     cluster.run_round("backups", "change log", "backup copies")
     live(10)
     calls_before = node.said.count("asked:")
     assert calls_before
     live(12)
-    assert node.said.count("asked:") - calls_before <= 4  # asking in each round would make 30 calls
+    assert node.said.count("asked:") - calls_before <= 4  # polling on every run would make 30 requests
 
 
 @pytest.mark.quick

@@ -1,4 +1,4 @@
-"""A join code decodes to its original content, and an incomplete copy is refused."""
+"""Test that join codes survive an encoding round trip, and that incomplete codes are rejected."""
 
 from __future__ import annotations
 
@@ -51,5 +51,5 @@ def test_text_that_is_no_join_code_is_refused(told: str) -> None:
 
 
 def test_it_fits_the_line_of_any_terminal_and_does_not_show_its_secret() -> None:
-    assert len(encoded(CODE)) < 1024  # the longest line that can be typed at a macOS terminal
+    assert len(encoded(CODE)) < 1024  # the maximum input line length in a macOS terminal
     assert CODE.secret not in repr(CODE)

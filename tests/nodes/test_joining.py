@@ -1,4 +1,4 @@
-"""Test how nodes join a gateway, renew their certificates, and are revoked."""
+"""Test joining a gateway, renewing node certificates and revoking nodes."""
 
 from __future__ import annotations
 
@@ -109,7 +109,7 @@ def events(cluster: Cluster, kind: str) -> list[str]:
 
 
 def certs(*words: object, exit_code: int = 0) -> tuple[str, str]:
-    """Run `cloudgrpc certs` in this process, which saves time, and return its stdout and stderr."""
+    """Run `cloudgrpc certs` in-process, for speed, and return its stdout and stderr."""
     out, err = io.StringIO(), io.StringIO()
     with redirect_stdout(out), redirect_stderr(err), pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "stdin", io.StringIO())
@@ -124,7 +124,7 @@ def at(cluster: Cluster) -> list[object]:
 
 @pytest.fixture(autouse=True)
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep the shell's files out of the developer's home folder."""
+    """Keep the shell's files out of the developer's home directory."""
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "home"))
 
 
@@ -156,7 +156,7 @@ def test_the_same_code_again_is_not_asked_about(machine: Machine) -> None:
     serial = machine.credentials("node2").serial
     assert not machine.join(code, "node2")
     assert machine.credentials("node2").serial == serial
-    # Begin a renewal that is never answered. The old code must still be recognized as used.
+    # Start a renewal that never gets a response. The old code must still be recognised as used.
     machine.credentials("node2").request()
     assert not machine.join(code, "node2")
     assert machine.join(machine.cluster.invite("node2"), "node2")
@@ -183,7 +183,7 @@ def test_a_join_that_a_crash_broke_off_comes_to_its_end(machine: Machine, broken
 
 
 def test_a_node_that_joins_anew_and_is_broken_off_does_not_go_on_with_what_it_had(machine: Machine) -> None:
-    """Joining again is interrupted between writing the key and the certificate. The next attempt must replace both."""
+    """Joining again is interrupted between writing the key and the certificate. A retry must replace both."""
     assert machine.join(machine.cluster.invite("node3"), "node3")
     files = [machine.certs / name for name in ("node3.crt", "node3.key")]
     before = [path.read_bytes() for path in files]
@@ -198,7 +198,7 @@ def test_a_node_that_joins_anew_and_is_broken_off_does_not_go_on_with_what_it_ha
 
 def test_the_clusters_secret_takes_the_place_of_one_that_was_made_here(machine: Machine) -> None:
     cluster, alone = machine.cluster, machine.config
-    shared_secret(alone, CLUSTER)  # creates a secret, as a node does that ran without certificates before
+    shared_secret(alone, CLUSTER)  # creates a secret, like a node that used to run without certificates
     code = cluster.invite("node3")
     machine.config = Config(data=alone.data, cluster=Settings(secret="another secret, given in the settings"))
     with pytest.raises(SettingsWrong, match="remove the setting"):
@@ -238,7 +238,8 @@ def test_codes_that_do_not_fit_are_refused_with_the_reason(cluster: TlsCluster, 
     assert refusal(cluster, secret=secret, node_id="node4", csr=csr)[1] == "join_code_for_other"
     assert refusal(cluster, secret=secret, node_id="\0", csr=csr) == ("INVALID_ARGUMENT", "invalid_field")
     assert refusal(cluster, secret=secret, node_id="node3", csr=b"junk") == ("INVALID_ARGUMENT", "invalid_field")
-    a_minute_ago = int((time.time() - 60) * 1_000_000)  # longer ago, the code would be deleted and therefore unknown
+    # any older, and the code would be deleted and reported as unknown
+    a_minute_ago = int((time.time() - 60) * 1_000_000)
     newest = "SELECT digest FROM invite ORDER BY created_at DESC LIMIT 1"
     cluster.change(f"UPDATE invite SET expires_at = {a_minute_ago} WHERE digest IN ({newest})")
     assert refusal(cluster, secret=secret, node_id="node3", csr=csr)[1] == "join_code_expired"
@@ -281,7 +282,7 @@ def test_at_another_machine_than_the_codes_nothing_is_sent(machine: Machine, pla
     with pytest.raises(PlaintextExpected) as failure:
         machine.join(changed(code, port=plain.port), "node3")
     assert "certs init" in failure.value.advice
-    assert machine.join(code, "node3")  # the failed attempt did not use up the code
+    assert machine.join(code, "node3")  # the failed attempt didn't use up the code
 
 
 def stranger_code(stranger: TlsCluster) -> str:
@@ -361,7 +362,7 @@ def test_a_removed_node_ends_and_says_why_and_one_of_its_name_joins_by_a_new_cod
     machine.join(cluster.invite("node9"), "node9")
     node = cluster.start_node("node9", data=data)
     assert "revoked its certificates" in operate(cluster, "node", "remove", "node9", "--yes")
-    for _ in range(2):  # once while it runs, and once after a new start
+    for _ in range(2):  # first while it's running, then after a restart
         assert node.wait() == Exit.NOT_NOW
         assert "An admin removed node node9" in node.err.read_text()
         assert "certs invite" in node.err.read_text().splitlines()[-1]
@@ -408,11 +409,11 @@ def test_gateway_and_nodes_follow_another_authority_while_they_run(machine: Mach
     assert cluster.rows(gone) == [(0,)]
     node.stop()
     cluster.channel.close()
-    cluster._channel = None  # it trusted only the old authority
+    cluster._channel = None  # this channel only trusted the old CA
 
 
 def is_believed(cluster: TlsCluster) -> bool:
-    """Return whether a client that trusts the current authorities accepts the gateway's certificate."""
+    """Return whether a client that trusts the current CAs accepts the gateway's certificate."""
     with closing(tls_channel(cluster.port, cluster.people)) as channel, suppress(grpc.FutureTimeoutError):
         grpc.channel_ready_future(channel).result(1)
         return True
@@ -423,7 +424,7 @@ def authority_of(listed: pb.ListCertificatesResponse, node_id: str) -> str:
     return [each.authority_id for each in listed.certificates if each.node_id == node_id][-1]
 
 
-# The command `cloudgrpc certs`
+# The `cloudgrpc certs` command
 
 
 def test_an_operator_does_all_of_it_by_the_command(cluster: TlsCluster, machine: Machine) -> None:
@@ -482,7 +483,7 @@ def test_init_makes_what_is_missing_once_and_saves_the_secrets(tmp_path: Path) -
 
 
 def test_init_fails_if_it_cannot_write_the_backup_that_was_asked_for(tmp_path: Path) -> None:
-    (tmp_path / "metadata.sqlite3").touch()  # its files may need a master key that must be restored first
+    (tmp_path / "metadata.sqlite3").touch()  # existing files may need a master key that has to be restored first
     told = certs("--data-dir", tmp_path, "init", "--backup", tmp_path / "kit", exit_code=15)
     assert "cloudgrpc secrets backup FILE" in "".join(told)
     assert [path.name for path in tmp_path.iterdir()] == ["metadata.sqlite3"]

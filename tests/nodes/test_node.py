@@ -1,4 +1,4 @@
-"""Test a node over gRPC and as a process: credentials, limits of lists, and copies between nodes."""
+"""Test a node over gRPC and as a process: authentication, list limits and copying between nodes."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ REQUESTS = {
 
 
 class Nodes:
-    """Real nodes in this process, each with its own folder and port."""
+    """Real nodes running in this process, each with its own folder and port."""
 
     def __init__(self, runner: asyncio.Runner, stack: contextlib.AsyncExitStack, folder: Path) -> None:
         self.runner, self.stack, self.folder = runner, stack, folder
@@ -91,11 +91,11 @@ class Nodes:
         return Driven(self.runner, self.runner.run(self._remote(node_id, port, secret)))
 
     def call(self, node: Any, method: str, request: Any = None, *metadata: tuple[str, str]) -> Any:
-        """Call an RPC of a node. Raises: the CloudError that the node returned."""
+        """Call an RPC on a node. Raises: the CloudError that the node returned."""
         return self.runner.run(_called(node.port, method, request or REQUESTS[method], metadata))
 
     def refusals(self, node: Any, methods: Iterable[str], *metadata: tuple[str, str]) -> list[CloudError]:
-        """Call all these methods at once, and return their errors. The test fails if one of them succeeds."""
+        """Call the given methods concurrently and return their errors. Fail the test if any call succeeds."""
 
         async def call() -> list[CloudError]:
             calls = [_called(node.port, method, REQUESTS[method], metadata) for method in methods]
@@ -154,7 +154,7 @@ def test_the_gateways_half_is_not_offered_by_a_node(nodes: Nodes, method: str) -
 
 
 def test_before_it_has_joined_a_node_refuses_chunks(nodes: Nodes) -> None:
-    """The calls run at once, because the node lets each of them wait for it to join."""
+    """The calls run concurrently, because the node makes each one wait in case it joins."""
     node = nodes.start("node1", joined=False)
     methods = REQUESTS.keys() - {"RegisterNode", "Heartbeat"}
     for refusal in nodes.refusals(node, methods, with_secret()):
@@ -163,7 +163,7 @@ def test_before_it_has_joined_a_node_refuses_chunks(nodes: Nodes) -> None:
 
 
 def test_a_call_meant_for_another_node_is_refused(nodes: Nodes) -> None:
-    """Otherwise two copies of a chunk could be on one node, after it took over another node's port."""
+    """Otherwise a node that took over another node's port could end up with both copies of a chunk."""
     node = nodes.start("node1")
     mistaken = nodes.remote("node2", node.port)
     with pytest.raises(NodeUnavailable, match="its address is in use by node node1"):
@@ -300,7 +300,7 @@ def test_a_node_reads_its_chunks_and_tells_which_are_whole(nodes: Nodes) -> None
     kinds = [type(outcome) for outcome in verified.outcomes]
     assert kinds == [type(None), ChunkCorrupt, ChunkCorrupt, ChunkMissing, type(None)]
     assert verified.bytes_read == 5000 + 7000 + 5000
-    # A chunk that matches its own checksum stays, even if the claimed checksum differs. The claim may be wrong.
+    # A chunk that matches its own checksum is kept even if the claimed checksum differs, since the claim may be wrong.
     assert [path.name[:32] for path in (node.disk.path / "quarantine").iterdir()] == [damaged.chunk_id]
     assert bytes(node.remote.get(mistaken.chunk_id).data) == mistaken.data
 
@@ -453,12 +453,12 @@ def test_bytes_that_a_node_sends_damaged_are_not_taken(nodes: Nodes) -> None:
 
 
 class Gateway(NodeServiceServicer):
-    """The gateway's RPCs of NodeService, with replies that the test defines. It records all requests."""
+    """A fake of the gateway's side of NodeService. It records every request and returns scripted responses."""
 
     def __init__(self) -> None:
         self.registered: list[pb.RegisterNodeRequest] = []
         self.heard: list[pb.HeartbeatRequest] = []
-        self.refusals: list[CloudError | None] = []  # for successive registrations; None accepts the node
+        self.refusals: list[CloudError | None] = []  # one per registration, in order; None accepts the node
         self.heartbeat_refusals: list[CloudError] = []
         self.forgets = 0
         self.changed = threading.Condition()
@@ -595,7 +595,7 @@ def test_a_forgotten_node_registers_again_with_its_cluster(tmp_path: Path) -> No
 
 
 def test_a_node_that_was_in_outlives_a_secret_that_is_changed_too_early(tmp_path: Path) -> None:
-    """The node reads its secret file again and keeps trying, so an operator can correct the order."""
+    """The node rereads its secret file and keeps retrying, so an admin can fix steps done in the wrong order."""
     gateway = Gateway()
     gateway.heartbeat_refusals = [ClusterSecretWrong(), ClusterSecretWrong(), NodeUnknown(node_id="node1")]
     gateway.refusals = [None, ClusterSecretWrong()]

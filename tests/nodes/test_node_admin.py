@@ -1,7 +1,7 @@
 """Test draining, removing, repairing and scrubbing nodes over gRPC.
 
-All tests share one cluster, because starting one takes longer than a test. Each test works with the nodes that are
-left, and ends with all copies of every chunk in place. The last tests remove nodes.
+The tests share one cluster, because starting a cluster takes longer than running a test. Each test uses whichever nodes
+are left, and finishes with every chunk fully replicated. The last tests remove nodes.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
-# The files are small compared with the difference at which nodes are rebalanced. Rebalancing never moves a chunk that
-# would make the target fuller than the average, so large chunks could stay unevenly distributed.
+# Keep the files small relative to the rebalancing threshold. Rebalancing never moves a chunk that would make the target
+# fuller than average, so large chunks could stay unevenly distributed.
 FILES = {f"file{number}": random.Random(number).randbytes(50_000 * (1 + number % 8) + 1) for number in range(16)}
 
 
 CAPACITY_GB = 0.02
-PERCENT = 6  # difference in percentage points at which nodes are rebalanced
-REST_S = 0.7  # time without any change after which nothing is left to do: several maintenance rounds and two heartbeats
-# Long, because the gateway pauses after each survey of all copies for twenty times the survey's duration. A busy
-# machine makes both longer.
+PERCENT = 6  # rebalancing threshold, in percentage points
+REST_S = 0.7  # the cluster is idle after this long without changes: several maintenance runs and two heartbeats
+# A generous timeout: after each scan of all copies, the gateway pauses for twenty times as long as the scan took. On a
+# busy machine, both the scan and the pause take longer.
 REPAIR_S = 90.0
 
 
@@ -65,7 +65,7 @@ def ask(cluster: Cluster, method: str, request: Any) -> Any:
 
 
 def refusal(cluster: Cluster, method: str, request: Any) -> tuple[str, str]:
-    """Make a call that must fail, and return its error code and message."""
+    """Make a request that must fail, and return its error code and message."""
     with pytest.raises(grpc.RpcError) as failure:
         ask(cluster, method, request)
     error: Any = failure.value
@@ -73,7 +73,7 @@ def refusal(cluster: Cluster, method: str, request: Any) -> tuple[str, str]:
 
 
 def flip(path: Path) -> None:
-    """Damage a file by flipping one bit in its last byte."""
+    """Corrupt a file by flipping one bit in its last byte."""
     path.write_bytes(path.read_bytes()[:-1] + bytes([path.read_bytes()[-1] ^ 1]))
 
 
@@ -88,7 +88,7 @@ def events(cluster: Cluster, kind: str) -> list[str]:
 
 
 def good_copies(cluster: Cluster) -> dict[str, set[str]]:
-    """Return the nodes with a good copy, for each chunk that a file needs."""
+    """Map each chunk that belongs to a file to the nodes that have a good copy of it."""
     held: dict[str, set[str]] = {chunk_id: set() for (chunk_id,) in cluster.rows("SELECT chunk_id FROM extent")}
     for chunk_id, node_id in cluster.rows("SELECT chunk_id, node_id FROM copy WHERE state = 'good'"):
         if chunk_id in held:
@@ -101,7 +101,7 @@ def all_have(cluster: Cluster, copies: int, among: set[str]) -> bool:
 
 
 def wait_rest(cluster: Cluster) -> None:
-    """Wait until all nodes are online, each chunk has two copies, and no copy has moved for REST_S."""
+    """Wait until all nodes are online, each chunk has two copies, and no copy has moved for `REST_S`."""
     seen: list[tuple[str, float]] = []
 
     def rests() -> bool:
@@ -119,16 +119,16 @@ def wait_rest(cluster: Cluster) -> None:
 
 
 def test_a_drained_node_empties_is_removed_and_never_joins_again(cluster: Cluster, alice: User) -> None:
-    wait_rest(cluster)  # a chunk that is deleted while it moves leaves a file without a row
+    wait_rest(cluster)  # deleting a chunk while it's being moved would leave a file without a row
     gone = alice.upload("gone", b"x" * 100_000).file_id
     (unneeded,) = cluster.chunks_of(gone)
-    alice.delete(gone, permanent=True)  # its chunk is kept for the grace period, but must not block the drain
+    alice.delete(gone, permanent=True)  # the chunk is kept for the grace period, but mustn't block the drain
     is_unneeded = f"SELECT 1 FROM chunk WHERE chunk_id = '{unneeded}' AND unreferenced_at IS NOT NULL"
     cluster.wait(lambda: cluster.rows(is_unneeded), what="the sweep")
     wait_rest(cluster)
     leaving = max(cluster.holders(unneeded), key=lambda node_id: len(cluster.chunk_files(node_id)))
     its_copy = f"chunk_id = '{unneeded}' AND node_id = '{leaving}'"
-    # An unreadable copy of an unused chunk must not block it either.
+    # An unreadable copy of an unused chunk mustn't block the drain either.
     cluster.change(f"UPDATE copy SET state = 'bad' WHERE {its_copy}")
     stay = set(cluster.online()) - {leaving}
     assert cluster.chunk_files(leaving)
@@ -163,9 +163,9 @@ def test_scrubbing_finds_what_went_bad_though_nobody_read_it(cluster: Cluster, a
     assert sorted(reply.node_ids) == cluster.online()
     cluster.wait(lambda: len(events(cluster, "scrub.done")) == len(cluster.online()), what="the scrub's end")
     assert len(events(cluster, "copy.bad")) == 2
-    wait_rest(cluster)  # the repairs may start a rebalancing, which would move the next victim away
+    wait_rest(cluster)  # the repairs may trigger rebalancing, which could move the next chunk we corrupt
     unreadable = min(chunk_id for chunk_id, nodes in good_copies(cluster).items() if one in nodes)
-    # Replace the file by a folder. Reading it then fails with an error of the disk, as with a bad sector.
+    # Replace the file with a directory, so that reading it fails with a disk error, as a bad sector would.
     path = cluster.chunk_files(one)[unreadable]
     path.unlink()
     path.mkdir()
@@ -189,8 +189,7 @@ def test_an_operator_need_not_wait_for_a_node_that_is_away(cluster: Cluster, ali
     assert sum(len(nodes & here) < 2 for nodes in good_copies(cluster).values()) == len(on_it)
     ask(cluster, "StartRepair", pb.StartRepairRequest(now=True))
     cluster.wait(lambda: all(len(nodes & here) == 2 for nodes in good_copies(cluster).values()), REPAIR_S, "repair")
-    # Before surplus copies are deleted, the copies that stay must be read. Damage some of those, to see that this
-    # happens.
+    # The copies being kept must be verified before surplus copies are deleted. Corrupt some of them to check this.
     was_bad, held = len(events(cluster, "copy.bad")), good_copies(cluster)
     for number, chunk_id in enumerate(on_it):
         flip(cluster.chunk_files(sorted(held[chunk_id] & here)[number % 2])[chunk_id])
@@ -232,7 +231,7 @@ def test_a_lost_node_is_removed_and_what_went_with_it_is_told(cluster: Cluster, 
     cluster.silence(keeper)
 
     def is_only_there() -> bool:
-        """Delete all other copies. Return False while one remains, because a copy may be moving between nodes."""
+        """Delete the other copies, and return False while any remain: a copy may be moving between nodes."""
         for node_id in good_copies(cluster)[alone] - {keeper}:
             cluster.chunk_files(node_id)[alone].unlink(missing_ok=True)
             cluster.change(f"DELETE FROM copy WHERE chunk_id = '{alone}' AND node_id = '{node_id}'")

@@ -1,4 +1,4 @@
-"""Operators drain and remove nodes. No removal loses data unless the operator has accepted the loss."""
+"""Test draining and removing nodes. Removing a node never loses data unless the admin has accepted the loss."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ KEY = "anna's key"
 
 @pytest.fixture
 def alice(database: Meta) -> Caller:
-    """Create a person and exactly three nodes."""
+    """Create a user and exactly three nodes."""
     person = database.enroll(quota=1 << 40)
     database.sql("DELETE FROM node")
     for node_id in NODES:
@@ -113,10 +113,10 @@ def test_copies_left_are_all_that_keep_a_node_from_being_removed(database: Meta,
 
 def test_that_a_node_is_drained_is_told_once_a_drain_when_nothing_is_left(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1", "node2")
-    assert not database.run(node_admin.note_drained, "node3")  # this node is empty, but nobody drains it
+    assert not database.run(node_admin.note_drained, "node3")  # node3 is empty, but isn't being drained
     drain(database, "node1")
     database.sql("UPDATE copy SET state = 'doomed' WHERE node_id = 'node1'")
-    assert not database.run(node_admin.note_drained, "node1")  # the node has not confirmed the deletion yet
+    assert not database.run(node_admin.note_drained, "node1")  # the node hasn't confirmed the deletion yet
     database.run(orphans.confirm_deleted, "node1", [chunk_id])
     assert database.run(node_admin.note_drained, "node1")
     assert not database.run(node_admin.note_drained, "node1")
@@ -268,8 +268,8 @@ def test_whatever_commits_while_its_node_is_removed_keeps_its_quorum_or_ends(dat
         for answer, (upload_id, stored) in zip(ended, ready, strict=True):
             assert isinstance(answer, Answer | UploadEnded), answer
             if isinstance(answer, Answer):
-                # The upload ended before the removal, which then reported lost copies, or after it, on the remaining
-                # nodes.
+                # The upload committed either before the removal, which then reported lost copies, or after it, on the
+                # remaining nodes.
                 kept = sum(database.state(stored.chunk_id, one) == "good" for one in stored.node_ids)
                 assert kept == len(stored.node_ids) - 1
                 assert kept >= 2 or lost.copies

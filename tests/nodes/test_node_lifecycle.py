@@ -1,7 +1,7 @@
-"""Drain, add, empty, lose and restore nodes while a user works with files. No file may be lost.
+"""Drain, add, wipe, lose and restore nodes while a user reads and writes files. No file may be lost.
 
-After each test, `truth` compares all files with what was uploaded. Each test also checks that its fault really
-happened.
+After each test, `truth` compares every file with what was uploaded. Each test also checks that the fault it injects
+really occurred.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ pytestmark = pytest.mark.slow
 MIB = 1 << 20
 SMALL = 50_000
 SOAK_TURNS = 25
-PROVING: dict[str, Any] = {"cluster_proof_s": 0.01}  # a proof in each round
+PROVING: dict[str, Any] = {"cluster_proof_s": 0.01}  # run a storage proof in every maintenance run
 SETTINGS: dict[str, Any] = {
     "upkeep_inventory_s": 0.5,
     "upkeep_rebalance_mib_s": 10_000,
@@ -47,9 +47,9 @@ SETTINGS: dict[str, Any] = {
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start three nodes of 40 MB with two copies of each chunk.
+    """Start three 40 MB nodes, with two copies of each chunk.
 
-    Each test ends with three nodes and all copies in place.
+    Each test leaves the cluster with three nodes and every chunk fully replicated.
     """
     return make_shared_cluster(nodes=3, capacity_gb=0.04, drive_overcommit=100, **SETTINGS)
 
@@ -129,11 +129,11 @@ def test_scrub_finds_a_bit_that_nobody_read_and_the_copy_is_made_again(cluster: 
     for _ in range(3):
         wait_until_spread(cluster)
         needed = sorted(chunk for chunk, (_, _, nodes) in good_copies(cluster).items() if "node4" in nodes)
-        # A needed chunk, because others may be deleted at any moment.
+        # Pick a chunk that's in use, because any other chunk could be deleted at any time.
         victim = cluster.chunk_files("node4")[rng.choice(needed)]
         flipped = flip(victim, rng.randrange(64, victim.stat().st_size))
         told = admin(cluster, "scrub", "node4", "--wait", "--yes")
-        # Otherwise rebalancing moved this copy at the same time and found the damage itself, so try again.
+        # If the scrub found nothing, rebalancing was moving this copy and detected the corruption first. Try again.
         if "1 on node4" in told:
             break
     assert "1 on node4" in told
@@ -153,8 +153,8 @@ def test_a_node_that_returns_after_repair_makes_extra_copies_which_go_once_the_o
     wait_until_spread(cluster, lost=["node2"])
     where = holders(cluster, held)
     assert {len(nodes) for nodes in where.values()} == {3}
-    # Damage two of the three copies of some chunks. In some cases the only good copy is the one that would be deleted
-    # as surplus.
+    # Corrupt two of the three copies of some chunks. For some of them, the only good copy is the one that would be
+    # deleted as surplus.
     damaged = dice().sample(sorted(held), 10)
     for number, chunk in enumerate(damaged):
         for node in ("node2", ("node3", "node4")[number % 2]):
@@ -177,7 +177,7 @@ def test_two_nodes_of_five_are_lost_with_three_copies_and_everything_is_there(
     truth = Truth(cluster.enroll("alice@example.org"))
     truth.fill(rng, 25, SMALL)
     wait_until_spread(cluster)
-    # Choose two nodes that both hold the same chunk, so that only its third copy remains.
+    # Pick two nodes that store the same chunk, so that only its third copy survives.
     lost = rng.sample(rng.choice([nodes for _, _, nodes in good_copies(cluster).values()]), 2)
     cluster.kill(*lost)
     truth.check()
@@ -189,7 +189,7 @@ def test_two_nodes_of_five_are_lost_with_three_copies_and_everything_is_there(
     check_whole(cluster, truth)
 
 
-@pytest.mark.soak  # short runs test zones in test_zones.py
+@pytest.mark.soak  # in short runs, test_zones.py covers zones
 def test_with_zones_every_chunk_is_in_both_and_one_zone_may_go(make_cluster: Callable[..., Cluster]) -> None:
     cluster, rng = make_cluster(nodes=0, **SETTINGS), dice()
     zones = {"node1": "east", "node2": "east", "node3": "west", "node4": "west"}
@@ -217,7 +217,7 @@ def test_with_zones_every_chunk_is_in_both_and_one_zone_may_go(make_cluster: Cal
     )
 
 
-@pytest.mark.soak  # short runs test full disks in test_nodes_full.py
+@pytest.mark.soak  # in short runs, test_nodes_full.py covers full disks
 def test_a_disk_that_is_full_takes_nothing_more_says_why_and_takes_again_once_something_was_deleted(
     make_cluster: Callable[..., Cluster],
 ) -> None:
@@ -260,7 +260,7 @@ def test_whatever_happens_to_one_node_after_the_other_nothing_is_lost(
     engine: str, make_cluster: Callable[..., Cluster], request: pytest.FixtureRequest
 ) -> None:
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    # An upload waits for a node that hangs. Its lease must last longer than that.
+    # An upload waits for a hung node, so the upload's lease must outlast that wait.
     settings = {**SETTINGS, "drive_upload_lease_s": 8, "upkeep_grace_s": 9, "drive_overcommit": 100, **PROVING}
     cluster, rng = make_cluster(nodes=5, capacity_gb=0.2, database=database, **settings), dice()
     truth = Truth(cluster.enroll("alice@example.org"))
@@ -289,7 +289,10 @@ def test_a_node_that_lies_is_distrusted_while_people_work_and_nothing_is_lost(
 
 
 def lies(cluster: Cluster, node: str, _rng: random.Random) -> None:
-    """Let the node claim much, keep nothing and plant files, until its copies are made again. Then mend it."""
+    """Make the node dishonest until its chunks have been replicated elsewhere, then restore it.
+
+    While dishonest, the node claims a huge capacity, discards its data and plants files.
+    """
     honest = set(cluster.online()) - {node}
     cluster.stop(node)
     cluster.start_node(node, capacity_gb=1_000_000)
@@ -300,7 +303,8 @@ def lies(cluster: Cluster, node: str, _rng: random.Random) -> None:
         assert not status.chunks.lost
         if not is_caught:
             return False
-        # Until then, a drive believes the capacity of its first node, because a drive may consist of that node alone.
+        # Until the node is caught, the cluster trusts the capacity that its first node reports, because that may be the
+        # cluster's only node.
         assert status.promisable_bytes <= len(honest) * cluster.capacity_gb * 1024 * MIB * 100
         if status.chunks.missing:
             return False
@@ -325,7 +329,7 @@ def dies(cluster: Cluster, node: str, rng: random.Random) -> None:
 
 
 def blinks(cluster: Cluster, node: str, rng: random.Random) -> None:
-    """Pause the node, sometimes for so long that it counts as offline."""
+    """Pause the node, sometimes for long enough that it's marked offline."""
     cluster.pause(node)
     time.sleep(rng.uniform(0.1, 8))
     cluster.resume(node)
@@ -354,52 +358,52 @@ def is_drained_and_replaced(cluster: Cluster, node: str, rng: random.Random) -> 
 
 
 def goes_bad(cluster: Cluster, node: str, rng: random.Random) -> None:
-    """Damage five chunks on the node's disk. A node that has just joined may need a moment to get that many."""
+    """Corrupt five chunks on the node's disk, waiting if a newly joined node doesn't have that many yet."""
 
     def enough_good_files() -> list[Path]:
-        # A node that has lied keeps its emptied files until they are collected, and those have no byte to damage.
+        # A node that was dishonest keeps its emptied files until garbage collection, and they have no bytes to corrupt.
         good = {chunk_id for chunk_id, (_, _, nodes) in good_copies(cluster).items() if node in nodes}
         paths = sorted(path for chunk_id, path in cluster.chunk_files(node).items() if chunk_id in good)
         return paths if len(paths) >= 5 else []
 
     for path in rng.sample(cluster.wait(enough_good_files, what=f"chunks on {node}"), 5):
-        with suppress(FileNotFoundError):  # the chunk was moved to another node meanwhile
+        with suppress(FileNotFoundError):  # the chunk has since moved to another node
             flip(path, rng.randrange(64, path.stat().st_size))
     admin(cluster, "scrub", node, "--yes", "--wait")
-    admin(cluster, "node", "trust", node, "--yes")  # proofs may have met two of them
+    admin(cluster, "node", "trust", node, "--yes")  # proofs may have hit two of the corrupt chunks
 
 
 def restart(cluster: Cluster, **settings: Any) -> None:
-    """Restart both nodes with these settings."""
+    """Restart both nodes with the given settings."""
     for node in ("node1", "node2"):
         cluster.stop(node)
         cluster.start_node(node, **settings)
 
 
 def reasons(cluster: Cluster) -> list[str]:
-    """Return for each node why it takes no new chunks, or "" if it takes them."""
+    """Return each node's reason for rejecting new chunks, or "" if it accepts them."""
     return [node["reason"] or "" for node in nodes_of(cluster)]
 
 
 def nodes_of(cluster: Cluster) -> list[dict[str, Any]]:
-    """Return the nodes as `cloudgrpc admin --nodes` shows them."""
+    """Return the nodes listed by `cloudgrpc admin --nodes`."""
     found: list[dict[str, Any]] = admin_json(cluster, "--nodes")
     return found
 
 
 def held_by(cluster: Cluster, node: str) -> int:
-    """Return the number of copies on this node according to the database."""
+    """Return the number of copies on the node, according to the database."""
     return int(cluster.rows(f"SELECT count(*) FROM copy WHERE node_id = '{node}' AND state <> 'doomed'")[0][0])
 
 
 def bad_copies(cluster: Cluster) -> list[tuple[str, str]]:
-    """Return the node and the chunk ID of each damaged or missing copy that was ever found."""
+    """Return the node ID and chunk ID of every corrupt or missing copy detected so far."""
     found = cluster.rows("SELECT node_id, details FROM event WHERE kind = 'copy.bad'")
     return [(node, json.loads(details)["chunk_id"]) for node, details in found]
 
 
 def fullness(cluster: Cluster) -> dict[str, int]:
-    """Return the size of all good copies on each node, in bytes."""
+    """Return the total size of the good copies on each node, in bytes."""
     query = "SELECT node_id, SUM(length) FROM copy JOIN chunk ON chunk.chunk_id = copy.chunk_id WHERE state = 'good'"
     return {"node4": 0, **{node: int(size) for node, size in cluster.rows(f"{query} GROUP BY node_id")}}
 
@@ -410,8 +414,8 @@ def mean(cluster: Cluster) -> float:
 
 
 def flip(path: Path, position: int) -> bytes:
-    """Flip one bit of the file, and return its new content."""
-    # Opening the file only once cannot bring back a chunk that the node deletes meanwhile.
+    """Flip one bit in the file and return its new contents."""
+    # Open the file only once, so that we can't recreate a chunk that the node deletes in the meantime.
     with path.open("r+b") as file:
         data = bytearray(file.read())
         data[position] ^= 1

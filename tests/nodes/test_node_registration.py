@@ -1,4 +1,4 @@
-"""Validation of what a node reports about itself when it registers."""
+"""Test validation of the details that a node reports when it registers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Kill storage nodes and start them again. All files must stay readable."""
+"""Kill and restart storage nodes. Every file must stay readable."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ REPAIR_DELAY_US = 1_000_000
 
 @pytest.fixture(scope="module")
 def repairing(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start three nodes with two copies of each chunk. Lost copies are restored after a second."""
+    """Start three nodes with two copies of each chunk. Lost copies are replaced after one second."""
     settings: dict[str, Any] = {"upkeep_repair_delay_s": REPAIR_DELAY_US / 1_000_000}
     return make_shared_cluster(**settings)
 
@@ -59,12 +59,12 @@ def test_a_file_outlives_the_death_of_a_node_and_its_copies_are_made_anew_elsewh
 def test_after_the_death_of_everything_at_once_the_files_are_there_and_no_node_is_called_late_too_early(
     repairing: Cluster,
 ) -> None:
-    """A new gateway knows only old heartbeats. It must wait for new ones before it calls a node offline."""
+    """A restarted gateway only has old heartbeats, so it must wait for new ones before marking nodes offline."""
     alice, data = repairing.enroll("restart@example.com"), os.urandom(CHUNK + SMALL)
     file_id = alice.upload("kept.bin", data).file_id
     repairing.kill("gateway", "node1", "node2", "node3")
     execute(repairing, "UPDATE node SET last_heartbeat_at = 1")
-    end_leases(repairing)  # otherwise the new gateway would wait until its predecessor's lease expires
+    end_leases(repairing)  # otherwise the new gateway would wait for the old one's lease to expire
     assert len(repairing.online()) == 3
 
     repairing.start_gateway(cluster_offline_after_s=OFFLINE_AFTER_S)

@@ -1,4 +1,4 @@
-"""Storage nodes and their copies: which nodes are online, which chunks lack copies, and which copies are read."""
+"""Test node and copy metadata: which nodes are online, which chunks are under-replicated, and which copies are read."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NODES = ["node1", "node2", "node3"]
 
 @pytest.fixture
 def alice(database: Meta) -> Caller:
-    """Create a person and exactly three nodes."""
+    """Create a user and exactly three nodes."""
     person = database.enroll(quota=1 << 40)
     database.sql("DELETE FROM node")
     for node_id in NODES:
@@ -43,7 +43,7 @@ def alice(database: Meta) -> Caller:
 
 
 def put(database: Meta, person: Caller, *on: str, length: int = 10) -> str:
-    """Store a file of one chunk on these nodes, and return the chunk's id."""
+    """Store a single-chunk file on the given nodes and return the chunk ID."""
     (chunk_id,) = database.chunks_of(database.put(person, new_id(), length, on=on))
     return chunk_id
 
@@ -69,7 +69,7 @@ def shortages(database: Meta, factor: int = 2, delay_us: int = HOUR, limit: int 
     return {one.chunk_id: one for one in database.read(meta_database.shortages, factor, delay_us, limit)}
 
 
-# Joining, going offline, returning
+# Joining, going offline and coming back
 
 
 def test_a_nodes_capacity_joins_the_pool_at_once_and_counts_once(database: Meta) -> None:
@@ -181,7 +181,7 @@ def test_a_node_keeps_its_zone_and_a_move_is_an_event(database: Meta, alice: Cal
 
 def test_the_age_of_a_heartbeat_is_told_by_the_databases_clock(database: Meta, alice: Caller) -> None:
     database.age("node", "last_heartbeat_at", 3600 * SECOND, "node_id = 'node1'")
-    database.age("node", "last_heartbeat_at", -3600 * SECOND, "node_id = 'node2'")  # as after a clock was set back
+    database.age("node", "last_heartbeat_at", -3600 * SECOND, "node_id = 'node2'")  # as if the clock was set back
     assert node(database, "node1").heartbeat_age_s == pytest.approx(3600, abs=60)
     assert node(database, "node2").heartbeat_age_s == 0
 
@@ -190,7 +190,7 @@ def test_the_age_of_a_heartbeat_is_told_by_the_databases_clock(database: Meta, a
 
 
 def remove(node_id: str) -> None:
-    """Delete a node and remember its folder, as the removal by an operator does."""
+    """Delete a node and remember its folder, as happens when an admin removes it."""
     folder = locked(Node.select().where(Node.node_id == node_id)).get().instance_id
     RemovedNode.insert(instance_id=folder, node_id=node_id, removed_at=now()).execute()
     Node.delete().where(Node.node_id == node_id).execute()
@@ -252,7 +252,7 @@ def test_a_node_not_heard_of_goes_offline_once(database: Meta, alice: Caller) ->
     assert node(database, "node1").offline_since_at is not None
     assert database.run(nodes.call_late, HOUR) == []
     assert database.events("node.offline") == 1
-    assert database.read(nodes.pool_capacity) == 3 * GB  # an offline node counts, since quotas rely on it
+    assert database.read(nodes.pool_capacity) == 3 * GB  # offline nodes count, because quotas rely on them
 
 
 def test_one_gateway_at_a_time_leads_and_another_only_after_its_lease(database: Meta) -> None:
@@ -321,11 +321,12 @@ def test_a_copy_that_is_doomed_or_of_a_chunk_that_is_going_is_not_taken(database
     for one, node_id in ((chunk_id, "node1"), (chunk_id, "node2"), (gone, "node2"), (new_id(), "node1")):
         assert not database.run(copies.add_good, one, node_id)
     assert database.digest() == found
-    assert database.run(copies.add_good, chunk_id, "node3")  # a file that was not marked for deletion becomes a copy
+    # a stray file that isn't marked for deletion becomes a copy
+    assert database.run(copies.add_good, chunk_id, "node3")
     assert database.run(Stray.select().where(Stray.node == "node3").count) == 0
 
 
-# Shortages
+# Under-replicated chunks
 
 
 def test_a_chunk_is_short_when_a_node_went_longer_ago_than_the_delay(database: Meta, alice: Caller) -> None:
@@ -376,7 +377,7 @@ def test_chunks_that_cannot_be_read_do_not_starve_those_that_can(database: Meta,
 
 
 def test_chunks_that_no_node_can_take_do_not_starve_those_that_some_can(database: Meta, alice: Caller) -> None:
-    # node2 is full and node3 is offline, so no node can take a new copy of the chunks on node1 and node3.
+    # node2 is full and node3 is offline, so no node can accept a new copy of the chunks on node1 and node3.
     stuck = [put(database, alice, "node1", "node3") for _ in range(5)]
     big = [put(database, alice, "node1", "node2", length=3 * GB // 2) for _ in range(2)]
     movable = put(database, alice, "node2", "node3")
@@ -406,7 +407,7 @@ def test_a_node_told_to_delete_its_copy_is_barred_from_getting_one(database: Met
     assert shortages(database)[chunk_id].barred == {"node2", "node3"}
 
 
-# Checking bad copies again, and forgetting them
+# Rechecking and dropping bad copies
 
 
 def test_a_bad_copy_is_looked_at_again_only_while_nothing_better_can_be_read(database: Meta, alice: Caller) -> None:

@@ -1,4 +1,4 @@
-"""Test a node whose disk is not mounted when it starts. The mounts exist only in a namespace of the test."""
+"""Test a node that starts while its disk isn't mounted. The mounts exist only in the test's own namespace."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ WAITS = "waiting for the disk"
 
 
 class Machine(Cluster):
-    """A cluster whose nodes see the mounts that `sh` makes."""
+    """A cluster whose nodes can see the mounts created with `sh`."""
 
     holder: subprocess.Popen[bytes]
 

@@ -1,4 +1,4 @@
-"""An operator retires a node, with the production defaults."""
+"""Scenario: an admin retires a node on a cluster with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Test that a copy counts only while the cluster can read it, whatever its node's heartbeats say."""
+"""Test that a copy only counts while the cluster can read it, regardless of the node's heartbeats."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> No
     async def run() -> None:
         closed = RemoteStore("node1", HOST, free_port(), Secret(), 5)
         cut_off = Nodes(database.database, Settings(), "", NodeWatch(lambda: now[0]), lambda _: closed)
-        await database.database.run(nodes.note_answer, "node1", "folder of node1")  # to the other gateway
+        await database.database.run(nodes.note_answer, "node1", "folder of node1")  # answered another gateway
         while not cut_off.health((await cut_off.view())["node1"]).is_unreachable:
             now[0] += 20
             await cut_off.probe()
@@ -112,7 +112,7 @@ def test_a_gateway_that_is_cut_off_from_a_node_fails_none_of_its_proofs(database
         closed = RemoteStore("pool", HOST, free_port(), Secret(), 5)
         settings = Settings(proof_s=1e-9, offline_after_s=3600)
         cut_off = Nodes(database.database, settings, "", NodeWatch(lambda: now[0]), lambda _: closed)
-        await database.database.run(nodes.note_answer, "pool", "folder of pool")  # to the other gateway
+        await database.database.run(nodes.note_answer, "pool", "folder of pool")  # answered another gateway
         while not await cut_off.read_elsewhere():
             now[0] += 1000
             await cut_off.probe()
@@ -167,7 +167,7 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
     for_sale = admin("--status")[1]["pool"]["promisable_bytes"]
     probed = cluster.node_folder("node1") / "ff"
     probed.rename(probed.with_name("away"))
-    probed.symlink_to(probed)  # reading it fails from now on, as on a failing disk
+    probed.symlink_to(probed)  # reads now fail, as they would on a failing disk
     cluster.wait(lambda: cluster.online() == ["node2", "node3"], what="node1 counting as offline")
     cluster.wait(lambda: admin("--status")[0] == 3, what="the exit code for missing copies")
     status = admin("--status")[1]
@@ -177,7 +177,7 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
 
     execute(cluster, f"UPDATE node SET offline_since_at = offline_since_at - {HOUR} WHERE node_id = 'node1'")
     cluster.wait(lambda: all({"node2", "node3"} <= set(cluster.holders(one)) for one in held), what="repair")
-    kept = {path.name for path in probed.with_name("away").iterdir()}  # a chunk's ID may begin with ff
+    kept = {path.name for path in probed.with_name("away").iterdir()}  # a chunk ID may start with ff
     assert all(one in kept or "node1" in cluster.holders(one) for one in held), "repair deletes nothing"
     probed.unlink()
     probed.with_name("away").rename(probed)

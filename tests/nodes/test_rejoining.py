@@ -1,4 +1,4 @@
-"""Nodes whose certificates have expired get new ones by their keys, unless they were shut out."""
+"""Test that a node can use its key to replace an expired certificate, unless it was revoked or removed."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def authority_before(drive, days):
 
 
 def backdate(drive, node_id, data, days):
-    """Leave a node as if its only certificate were issued this many days ago. TLS keeps to the real time."""
+    """Make the node's only certificate look as if it was issued `days` days ago. TLS still uses real time."""
     credentials = Credentials(data / FOLDER, node_identity(node_id))
     issued = authority_before(drive, days).issue(credentials.request(), credentials.identity)
     if credentials.is_certified:
@@ -125,7 +125,7 @@ def test_a_box_that_is_removed_after_its_expiry_stays_out(drive, tmp_path):
     with refused("FAILED_PRECONDITION", "node_removed"):
         rejoin(drive, proof_of(credentials))
 
-    # The refusal must outlast the row of the revoked certificate.
+    # The node must still be rejected after the revoked certificate's row is deleted.
     drive.run_round("join codes")
     box = drive.start_node("removed", data=tmp_path / "box", ready=False)
     assert box.wait() == Exit.NOT_NOW

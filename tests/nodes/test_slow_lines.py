@@ -1,4 +1,4 @@
-"""Test nodes on lines of 2 Mbit/s, on which one chunk takes several timeouts."""
+"""Test nodes on 2 Mbit/s connections, where transferring one chunk takes several times the timeout."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def test_reads_turn_from_a_node_that_became_slow_and_then_avoid_it(cluster: Home
     earlier_bytes = cluster.hosts["node1"].traffic().size_bytes
     for _ in range(16):
         assert user.download(file_id) == PHOTO
-    # If both nodes were still read alike, the slow one would send about eight photos.
+    # If reads were still split evenly between the nodes, the slow one would send about eight photos.
     assert cluster.hosts["node1"].traffic().size_bytes - earlier_bytes < 3 * len(PHOTO)
     request = pb.ListNodesRequest(admin_key=admin_key(cluster))
     assert [node.status for node in cluster.admin.ListAllNodes(request).nodes] == ["online", "online"]

@@ -1,4 +1,4 @@
-"""Test nodes that the gateway cannot call. Each announces a port that refuses, or a proxy that stands for a router."""
+"""Test nodes that the gateway can't connect to. Each advertises a closed port, or a proxy that simulates a router."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def wait_said(cluster: Cluster, node_id: str, words: str) -> None:
 
 @pytest.fixture(scope="module")
 def homes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
-    """A cluster with certificates. The gateway can call node1, but neither home1 nor home2."""
+    """A cluster with certificates, where the gateway can connect to node1 but not to home1 or home2."""
     with closing(TlsCluster(tmp_path_factory.mktemp("homes"), nodes=1)) as cluster:
         cluster.start()
         for node_id in ("home1", "home2"):
@@ -92,7 +92,7 @@ def test_drain_repair_scrub_and_check_work_through_tunnels(homes: TlsCluster) ->
     truth = Truth(homes.enroll("anna@example.org"))
     truth.fill(dice(), 8, 20_000)
     truth.upload("large.bin", os.urandom(9 << 20))
-    for node_id in ("node1", "home1"):  # so that copies go from tunnel to tunnel, and from tunnel to address
+    for node_id in ("node1", "home1"):  # moves copies from tunnel to tunnel, and from tunnel to a direct address
         operate(homes, "node", "drain", node_id, "--wait", "--yes")
         operate(homes, "node", "undrain", node_id, "--yes")
     wait_until_spread(homes)
@@ -113,7 +113,7 @@ def test_clients_are_not_sent_to_nodes_behind_tunnels(homes: TlsCluster) -> None
         assert node_ids in ([], ["node1"])
         return node_ids
 
-    homes.wait(listed, what="node1 being offered")  # the gateway waits only a second for a node's answer
+    homes.wait(listed, what="node1 being offered")  # the gateway only waits a second for a node's response
 
 
 def refusal_of_tunnel(homes: TlsCluster, certificate_of: str, node_id: str, secret: str = "") -> type[Exception]:
@@ -129,7 +129,7 @@ def test_a_tunnel_needs_the_nodes_own_certificate_and_the_secret(homes: TlsClust
     assert refusal_of_tunnel(homes, "home2", "home1") is IdentityWrong
     assert refusal_of_tunnel(homes, "home2", "") is IdentityWrong
     assert refusal_of_tunnel(homes, "home2", "home2", "another secret") is ClusterSecretWrong
-    assert refusal_of_tunnel(homes, "home2", "home2") is NodeUnknown  # accepted, but it names no folder
+    assert refusal_of_tunnel(homes, "home2", "home2") is NodeUnknown  # authenticated, but no folder was given
 
 
 def test_a_node_cannot_keep_any_number_of_unused_tunnels(homes: TlsCluster) -> None:
@@ -207,7 +207,7 @@ def test_dialing_ends_when_it_is_cancelled_while_an_older_gateway_refuses() -> N
             dialing = asyncio.create_task(Dialer(("node1", "0" * 32), (HOST, 1), address, KNOWN, None).run())
             for _ in range(steps % 30):
                 await asyncio.sleep(0)
-                time.sleep(0.0002)  # lets gRPC's threads deliver the refusal between any two steps
+                time.sleep(0.0002)  # lets gRPC's threads deliver the rejection between any two steps
             dialing.cancel()
             assert (await asyncio.wait([dialing], timeout=PATIENCE_S))[0], f"after {steps} steps"
         await older.stop(None)
@@ -240,7 +240,7 @@ def test_calls_go_on_while_the_line_is_too_full_for_a_new_connection(tmp_path: P
         async with serving(disk) as port, tunnel_to(port, route=route) as near:
             while not lines[0].down.count:
                 await asyncio.sleep(0.01)
-            lines[0].is_down = True  # for the tunnel that the node opens next
+            lines[0].is_down = True  # affects the next tunnel that the node opens
             store, chunk = RemoteStore("node1", HOST, near, KNOWN, PATIENCE_S), random_chunk(1000)
             await store.put(chunk)
             ends_at = time.monotonic() + 1
@@ -287,7 +287,7 @@ def test_a_slow_call_is_repeated_when_its_connection_ends(tmp_path: Path) -> Non
         async with serving(disk) as port, serving(other_disk) as other_port:
             with Line(port) as line, Line(other_port) as to_source:
                 to_source.down.hold_after(0)
-                timeout_s = 8  # a ping renews it when two thirds are left, so it bears a pause of 5 s
+                timeout_s = 8  # a ping resets it when two thirds are left, so it tolerates a 5 s pause
                 store = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, timeout_s)
                 source = rpc.places(to_source.address)[0]
                 copying = asyncio.create_task(store.copy_from(chunk.chunk_id, chunk.checksum, *source))

@@ -1,4 +1,4 @@
-"""Nodes take turns at an upgrade, and only while others have their chunks."""
+"""Test that nodes upgrade one at a time, and only while their chunks are available on other nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A real browser for the tests of the page."""
+"""Fixtures that provide a real browser for the web app tests."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from support.clients.console_tab import Console
 from support.installed import installed
 
 
-# Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
+# Not session-scoped, because Playwright's event loop would break every later `asyncio.run`.
 @pytest.fixture(scope="module")
 def chromium():
     installed(*PROGRAMS)
@@ -20,7 +20,7 @@ def chromium():
 
 @pytest.fixture
 def visit(chromium):
-    """A function that opens the page: `visit(user, "/trash", "phone", "fr")`, or `visit(cluster)` as a stranger."""
+    """A function that opens the web app: `visit(user, "/trash", "phone", "fr")`, or `visit(cluster)` as a visitor."""
     tabs = []
 
     def open_tab(who, path="/", *how, **options):
@@ -39,7 +39,7 @@ def visit(chromium):
 
 @pytest.fixture
 def console(chromium):
-    """A function that opens the console and signs in: `console(cluster, "/claims", "phone", "fr")`."""
+    """A function that opens the admin console and signs in: `console(cluster, "/claims", "phone", "fr")`."""
     tabs = []
 
     def open_console(cluster, path="", *how):

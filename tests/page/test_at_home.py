@@ -1,4 +1,6 @@
-"""A family's drive without mail, on plain HTTP, where browsers withhold all that needs a secure context."""
+"""Tests for a family server without email, on plain HTTP, where browsers disable features that need a secure
+context.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,7 @@ def chromium():
 
 
 def pasted(tab):
-    """Return what is on the clipboard, which no script can read here."""
+    """Return the clipboard's text by pasting it, because scripts can't read the clipboard here."""
     blank = tab.context.new_page()
     blank.set_content("<textarea autofocus></textarea>")
     blank.locator("textarea").press("ControlOrMeta+v")
@@ -58,7 +60,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     mother.is_accessible()
     assert not mother.faults
 
-    # A messenger opens the link first, for its preview.
+    # A messaging app opens the link first to generate a preview.
     preview = visit(drive, link, base_url=page)
     preview.sees("lea@no-mail.invalid")
     lea = visit(drive, link, "phone", "fr", base_url=page)
@@ -80,7 +82,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     lea.press("Back up")
     expect(lea.page.get_by_role("main")).to_contain_text("1 photo ajoutée")
 
-    # A file of several chunks takes another way than a photo.
+    # A file with several chunks uses a different upload path from a photo.
     film = tmp_path / "film.bin"
     film.write_bytes(random.Random(1).randbytes(5 << 20))
     lea.page.goto("/")
@@ -91,7 +93,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     _, saved = guest.download(lambda: guest.page.get_by_role("link", name="Download").click())
     assert saved.read_bytes() == film.read_bytes()
 
-    # The page says what a drive at home cannot do.
+    # The web app explains the limitations of a home server.
     lea.menu(film.name, "Share")
     expect(lea.page.get_by_role("dialog")).to_contain_text("même envoyés par WhatsApp")
     expect(lea.page.get_by_role("dialog").get_by_role("heading", level=3).first).to_have_text(lea.say("People"))
@@ -101,7 +103,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     lea.field("Platform").select_option("Android")
     expect(lea.page.get_by_role("main")).to_contain_text("photos prises hors de chez vous")
 
-    # The phone is her only device, so she is warned, and admits a computer first.
+    # The phone is Lea's only device, so she gets a warning and signs in on a computer first.
     lea.page.goto("/account")
     lea.page.get_by_role("button", name=lea.say("Sign out")).click()
     lea.sees("Sign out of your last device?")
@@ -110,7 +112,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     code = lea.page.get_by_role("code").inner_text()
     lea.is_accessible()
 
-    # A computer has no camera for the QR code, so its user types the code.
+    # The computer has no camera to scan the QR code, so the user types the code.
     computer = visit(drive, "/", base_url=page)
     computer.sees(
         "Already signed in on another device? Go to Account on that device to get a code. Otherwise, ask the admin "
@@ -136,7 +138,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     expect(lea.page.get_by_text("Le responsable a créé un lien de connexion").first).to_be_visible()
     expect(lea.page.get_by_text("Un autre appareil s’est connecté avec ce code")).to_be_visible()
 
-    # A month after her phone's app has begun to back up, she is still signed in, and the bell reminds her.
+    # A month after her phone's app starts backing up, Lea is still signed in and gets a reminder notification.
     lea.page.goto("/connect")
     lea.field("Platform").select_option("Android")
     with lea.page.expect_response("**/AddAccessKey") as added:
@@ -144,7 +146,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     with closing(Android(f"http://{HOST}:{port}", "lea@no-mail.invalid", added.value.json()["key"])) as app:
         app.run(Shot("IMG_2.jpg", jpeg(), (640, 480)))
     drive.pass_time(31 * 86400)
-    # The gateway trusts the new time now, and looks at the phones again after this long.
+    # The gateway now trusts the new time, and checks the phones again after an hour.
     drive.pass_time(3600)
     drive.wait(lambda: drive.rows("SELECT 1 FROM listed_notice WHERE kind = 'backup_check_due'"))
     lea.page.goto("/notices")

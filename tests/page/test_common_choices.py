@@ -1,4 +1,4 @@
-"""The general screens show the common choices, and everything else is one tap further."""
+"""Tests that the main screens show the common actions, with everything else one tap away."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 
 def controls(part):
-    """Return the names of the buttons, links and closed parts that a person sees in a part of the page."""
+    """Return the names of the visible buttons, links and collapsible sections in part of the page."""
     visible = part.locator("button, a, summary").filter(visible=True)
     return visible.evaluate_all("(all) => all.map((one) => one.ariaLabel ?? one.innerText.trim())")
 
@@ -26,7 +26,7 @@ def test_an_empty_drive_shows_its_welcome_alone_and_still_leads_to_the_trash(vis
     tab.press("Trash", "menuitem")
     tab.sees("Your trash is empty")
 
-    # Somebody who has deleted her last file needs no menu to get it back.
+    # A user who has deleted their last file can get it back without opening a menu.
     user.delete(user.upload("a.txt", b"mine").file_id)
     tab.page.goto("/")
     tab.sees("Welcome")
@@ -37,7 +37,7 @@ def test_an_empty_drive_shows_its_welcome_alone_and_still_leads_to_the_trash(vis
 def test_an_album_is_a_gallery_whose_menus_begin_with_the_common_actions(visit, user):
     photos = [user.upload(f"{number}.jpg", jpeg(seed=number)).file_id for number in range(2)]
     with Browser(user) as browser:
-        # With its thumbnail a photo gets its date, which the menu then offers to change.
+        # Creating the thumbnail sets the photo's date, so the menu then offers to change it.
         browser.get(f"/thumbnails/{photos[0]}").raise_for_status()
     album = user.album("Kribi", *photos, user.upload("menu.txt", b"fish").file_id)
     tab = visit(user, f"/albums/{album.album_id}")
@@ -64,7 +64,7 @@ def test_an_album_is_a_gallery_whose_menus_begin_with_the_common_actions(visit, 
     tab.field("Name").fill("beach.jpg")
     tab.keys("Enter")
 
-    # The viewer has buttons for the common actions, so its menu begins with the others.
+    # The viewer has buttons for the common actions, so its menu starts with the remaining ones.
     tab.link("beach.jpg").click()
     tab.page.locator(".preview header").get_by_role("button", name="More").click()
     expect(items).to_have_text(

@@ -1,4 +1,4 @@
-"""Operate a cluster in the console."""
+"""Tests for managing a cluster in the admin console."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def test_console_returns_older_database_to_state_on_nodes(make_cluster, console)
 def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_cluster, console):
     cluster = make_cluster(nodes=1, web_port=free_port(), node_disk_reserve_mb=1_000_000_000, **CALM)
     tab = console(cluster)
-    warnings = tab.page.locator("b")  # the list of events has the same words
+    warnings = tab.page.locator("b")  # the event list contains the same text
     expect(warnings.filter(has_text=re.compile("node1 isn't accepting new chunks: .* kept in reserve"))).to_be_visible()
     tab = console(cluster, "", "phone", "fr")
     problem = r"[\d,]+\s[kMGT]o libres sur son disque, pour une réserve de 953,7\sTo"
@@ -202,7 +202,7 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         visitor.goto(url)
         expect(visitor.get_by_role("heading")).to_have_text("gagnez.txt")
 
-        tab.page.goto("/admin/links")  # for a complaint that came by mail
+        tab.page.goto("/admin/links")  # as for a complaint received by email
         tab.press("Take down")
         tab.answer("Take down", {reason: "Plainte"})
         with refused("PERMISSION_DENIED", "content_taken_down"):
@@ -244,7 +244,7 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     pair.silence("node1")
     assert alice.download(file_id) == content
 
-    # The last copy is not given up by a click.
+    # The last copy of a file can't be discarded with a click.
     tab.sees("node1 has been offline")
     tab.press("View node1", "link")
     tab.press("Remove")
@@ -369,7 +369,8 @@ def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cl
 
 
 def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, console, visit):
-    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)  # cash needs no Campay account
+    # cash sales don't need a Campay account
+    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)
     tab = console(shop, "/settings")
     tab.change("Seller details on receipts")
     tab.answer("Save", {"Name": "Ndi & <Fils>", "Address": "Rue Joss, Douala", "Tax number": "M0123"})

@@ -1,4 +1,4 @@
-"""The guide in the page, and the operator's contact."""
+"""Tests for the web app's help guide and the admin's contact details."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The check that keeps the page's modules in their layers."""
+"""Tests for the check that enforces the layering of the web app's modules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Check that scripts/pictures.py can still take the pictures of the page."""
+"""Tests that scripts/pictures.py can still take screenshots of the web app."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A new customer stores a file in a real browser, with the production defaults."""
+"""Scenario test in which a new customer uploads a file in a real browser, with the production defaults."""
 
 import pytest
 
@@ -17,7 +17,7 @@ def test_a_customer_on_a_phone_signs_up_uploads_and_takes_a_deletion_back(visit,
     tab.press("Undo")
     tab.lists("Lettre.txt")
 
-    # The offer to undo goes away by itself. This also fails if the tests no longer hold the toast's timer.
+    # The undo toast disappears by itself. This also fails if the tests no longer control the toast's timer.
     tab.menu("Lettre.txt", "Delete")
     tab.lists()
     tab.expire_toast()

@@ -1,4 +1,4 @@
-"""The page runs in old browsers, and tells those that are too old."""
+"""Tests that the web app runs in old browsers, and shows a message in browsers that are too old."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_a_browser_that_cannot_run_the_page_gets_a_sentence_in_its_language(visi
     tab = visit(calm, "/robots.txt", language="fr")
     tab.context.route("**/*.js?*", lambda route: route.abort())
     tab.page.goto("/")
-    expect(tab.page.locator(".too-old")).to_be_hidden()  # a new browser on a slow line
+    expect(tab.page.locator(".too-old")).to_be_hidden()  # like a modern browser on a slow connection
     tab.context.route("**/style.css?*", without_has)
     tab.page.reload()
     expect(tab.page.get_by_text("votre navigateur est trop ancien")).to_be_visible()

@@ -1,4 +1,7 @@
-"""A new customer's first day, on a phone and on a desktop, in both languages, and behind the manual's proxy."""
+"""Scenario tests for a new customer's first day.
+
+They run on a phone and a desktop, in both languages, and behind the reverse proxy described in the manual.
+"""
 
 from __future__ import annotations
 
@@ -84,7 +87,7 @@ def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_clust
 
 @pytest.fixture
 def proxied(make_cluster, tmp_path):
-    """A cluster behind nginx with the configuration of scripts/deploy."""
+    """A cluster behind nginx, using the configuration in scripts/deploy."""
     nginx = installed("nginx")
     inner, outer = free_port(), free_port()
     cluster = make_cluster(

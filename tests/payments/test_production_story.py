@@ -1,4 +1,4 @@
-"""A customer buys storage in the sandbox of Campay, with the production defaults."""
+"""A customer buys storage through the Campay sandbox, with the production defaults."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from support.clients.file_transfers import MIB
 pytestmark = pytest.mark.story
 
 
-# The sandbox confirms a payment from this number at once.
+# The sandbox confirms payments from this number immediately.
 PAYS_AT_ONCE = "237670000001"
 
 
@@ -19,7 +19,8 @@ def test_a_purchase_adds_its_storage_once_although_it_is_sent_twice(make_product
     assert alice.buy(PAYS_AT_ONCE, request_id="one tap").payment_id == payment_id
 
     def is_completed():
-        # The gateway asks Campay only every few seconds. The round keeps the clock from running ahead of a slow answer.
+        # The gateway only polls Campay every few seconds. Waiting for a maintenance run stops the clock from getting
+        # ahead of a slow response.
         cluster.advance(5)
         cluster.run_round("payments sandbox")
         return alice.payment(payment_id).status == "completed"

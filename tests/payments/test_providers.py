@@ -1,4 +1,4 @@
-"""Every way to pay keeps the same promises. A further provider adds its class to the fixture `open_way`."""
+"""Test the guarantees shared by all payment methods. To cover a new provider, add its class to `open_way`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ QUOTA = 100
 
 
 class Way:
-    """A buyer who pays in one way. A subclass says how the money arrives, or fails to."""
+    """A customer using one payment method. Subclasses define how the payment succeeds or fails."""
 
     method = phone = place_id = ""
 
@@ -45,7 +45,7 @@ class Way:
 
 class ByCampay(Way):
     method = "mtn_momo"
-    # The sandbox leaves a payment from this number open.
+    # The sandbox leaves payments from this number pending.
     phone = "237670000012"
 
     def settle(self, payment, *, is_paid):

@@ -1,4 +1,4 @@
-"""Which version gets its previews next, what a crash leaves, and how their chunks live and end, on both engines."""
+"""Test the preview queue's order, crash recovery and the life cycle of preview chunks, on both database engines."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who gets the caption of a photo from a real gateway."""
+"""Test who can see a photo's caption, using a real gateway."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def call(user, name, **fields):
 def test_members_read_captions_only_while_they_reach_the_photo_and_keep_those_of_their_copies(anna):
     def stored(name, content, **options):
         file_id = anna.upload(name, content, **options).file_id
-        # The request makes the gateway read the file at once.
+        # Requesting the thumbnail makes the gateway read the file immediately.
         Browser(anna).get(f"/thumbnails/{file_id}")
         return file_id
 

@@ -1,4 +1,4 @@
-"""The day on which a real gateway files a photo: by its tags, by Google's side files, and by its owner's word."""
+"""Test how a real gateway dates photos: from their tags, Google's sidecar files and the owner's corrections."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ def timeline(user):
 
 
 def side_files_read(user):
-    """Return whether each of a user's side files was read, by its name.
+    """Return a mapping from each of the user's sidecar file names to whether it has been read.
 
-    Those of other users may never be read, because the jobs that a test leaves on a shared cluster are deleted.
+    Other users' sidecar files may never be read, because jobs that a test leaves on a shared cluster are deleted.
     """
     query = f"SELECT name, is_read FROM side_file JOIN entry USING (version_id) WHERE account_id = '{user.user_id}'"
     return dict(user.cluster.rows(query))
@@ -116,16 +116,16 @@ def test_takeouts_side_files_date_their_photos_whichever_comes_first(anna, is_si
         stored(anna, name, photo)
     if not is_side_first:
         send_sides()
-    # Only its photo shows that "c.json" is a side file, so it may be read after the photo.
+    # "c.json" is only recognised as a sidecar file once its photo exists, so it may be read after the photo.
     anna.cluster.wait(lambda: all(side_files_read(anna).values()))
     assert "package.json" not in side_files_read(anna)
     assert timeline(anna) == {
         "c.jpg": "2019-02-17T10:30:00",
         "c-effects.jpg": "2019-02-17T10:30:00",
         "a.jpg": VALENTINE,
-        "a(1).jpg": "2019-02-15T10:30:00",  # she has corrected it at Google
+        "a(1).jpg": "2019-02-15T10:30:00",  # the user corrected this date at Google
         long: "2019-02-16T10:30:00",
-        "b.jpg": "2019-02-14T04:30:00",  # the same moment, abroad
+        "b.jpg": "2019-02-14T04:30:00",  # the same instant in another time zone
     }
 
 
@@ -186,7 +186,7 @@ def test_a_video_that_is_not_the_photos_own_stays_an_item(anna, taken, seconds):
 
 
 def test_the_operators_command_has_failed_previews_made_again(make_cluster):
-    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)  # the command retries the files of all accounts
+    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)  # the command retries every account's files
     user = someone(cluster)
     file_id = stored(user, "a.jpg", b"no picture")
     cluster.change(

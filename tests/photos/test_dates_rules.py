@@ -1,4 +1,4 @@
-"""The best date of a picture or video, and which files count as one."""
+"""Test choosing the best date for a picture or video, and deciding which files count as pictures or videos."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ def test_times_in_utc_are_moved_into_the_owners_zone(zone, expected):
     assert [dates.text(one)[8:16] for one in found] == [expected]
 
 
-# The page's rules are tested with the same cases.
+# The web app's rules are tested with the same cases.
 SIDE_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/side_names.json").read_text("utf-8"))
 
 

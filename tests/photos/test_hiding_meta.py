@@ -1,4 +1,4 @@
-"""Hidden photos leave every list of photos, whoever asks, and one list has them all."""
+"""Test that hidden photos are left out of every photo list for every user, and appear in the hidden list instead."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ IN_2019 = micros_of("2019-05-01T12:00:00Z", "")
 
 
 def shown(database, person, folder_id=""):
-    """Return the paths in a timeline, and check that its months count the same photos."""
+    """Return the paths in a timeline, and check that the monthly counts add up to the same number."""
     wanted = PhotoFilter(folder_id, joins_live_photos=True)
     found, _ = database.read(timeline.page, person, wanted, None, 100)
     assert sum(count for _, count in database.read(timeline.months, person, wanted)) == len(found)

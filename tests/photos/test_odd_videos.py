@@ -1,4 +1,4 @@
-"""Videos with the oddities of real phones get a thumbnail and a small copy, from Debian's ffmpeg and newer ones."""
+"""Test that videos with real phones' quirks get a thumbnail and a small copy, with Debian's ffmpeg and newer ones."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ MAX_BYTES = 1 << 20
 
 @pytest.fixture(params=["", *NEWER_FFMPEGS], ids=lambda path: Path(path).parent.parent.name or "system")
 def decode(request, tmp_path, monkeypatch):
-    """Return a function that makes the thumbnail and the copy of a video, with one version of ffmpeg.
+    """Return a function that creates a video's thumbnail and small copy with one version of ffmpeg.
 
-    The function returns the thumbnail, and the codecs of the copy's streams.
+    The function returns the thumbnail and the codecs of the copy's streams.
     """
     system_ffmpeg = installed("ffmpeg")
     ffmpeg = Path(request.param or system_ffmpeg)
@@ -33,7 +33,8 @@ def decode(request, tmp_path, monkeypatch):
     assert ffmpeg.exists()
 
     def run(film):
-        # The decoder's worker finds its programs by PATH. The test's own videos always come from the system's ffmpeg.
+        # The decoder's worker looks up programs in PATH. The test's input videos are always made with the system
+        # ffmpeg.
         with monkeypatch.context() as environment:
             environment.setenv("PATH", str(ffmpeg.parent), prepend=os.pathsep)
             thumbnail, copy = asyncio.run(thumbnail_and_copy(film, tmp_path))
@@ -68,7 +69,7 @@ def codecs_of(film):
 
 
 def remuxed(film, folder, options):
-    """Return the video in a new file, which ffmpeg has written with these options and without decoding its picture."""
+    """Remux the video with the given ffmpeg options, without decoding its video stream."""
     (folder / "before.mp4").write_bytes(film)
     command = ["ffmpeg", "-v", "error", "-y", "-i", "before.mp4", *options.split(), "-c:v", "copy", "after.mp4"]
     subprocess.run(command, cwd=folder, check=True)
@@ -95,6 +96,6 @@ def test_a_video_with_reserved_colour_tags_gets_a_thumbnail_and_a_copy(decode, t
 def test_a_copy_skips_the_spatial_sound_of_an_iphone(decode, tmp_path, track_count, expected):
     sounds = "-map 1:a " * track_count
     film = remuxed(video(seconds=1), tmp_path, f"-f lavfi -i sine=duration=1 -map 0:v {sounds} -c:a aac")
-    # No encoder for APAC is free, so the first track gets its name, and loses the description of its real codec.
+    # There is no free APAC encoder, so relabel the first audio track as APAC and hide its real codec's description.
     spatial = film.replace(b"mp4a", b"apac", 1).replace(b"esds", b"dapa", 1)
     assert decode(spatial)[1] == expected

@@ -1,4 +1,4 @@
-"""Photos come back on their anniversary, unless their day is hidden or their owner has switched that off."""
+"""Test that photos resurface on their anniversary, unless the owner has hidden that day or turned the feature off."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ TODAY = date(2025, 3, 15)
 
 
 def take(database, person, *moments):
-    """Store photos that are dated by their names, such as "20240315_183000", and return their IDs."""
+    """Store photos with timestamps such as "20240315_183000" in their names, and return their IDs."""
     return [database.put(person, f"IMG_{moment}.jpg", 1) for moment in moments]
 
 

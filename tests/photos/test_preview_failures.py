@@ -1,4 +1,4 @@
-"""Previews when decoders die, programs are missing, nodes lose chunks, and one customer has many photos."""
+"""Test previews when decoders die, programs are missing, nodes lose chunks or one customer has many photos."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def tools(tmp_path_factory):
-    """The only folder in which the gateway finds programs."""
+    """The only folder on the gateway's PATH."""
     folder = tmp_path_factory.mktemp("tools") / "bin"
     folder.mkdir()
     return folder
@@ -74,7 +74,7 @@ def test_a_video_gets_its_preview_once_ffmpeg_is_installed(cluster, tools):
     assert is_upright(preview(user, user.upload("b.heic", heic()).file_id).content)
     for name in ("ffmpeg", "ffprobe"):
         (tools / name).symlink_to(installed(name))
-    cluster.stop_gateway()  # it would look again within 30 s
+    cluster.stop_gateway()  # restart rather than wait up to 30 s for the next check
     start_again(cluster)
     cluster.wait(lambda: state(user, file_id) == "ready")
 
@@ -93,9 +93,9 @@ def test_a_lost_preview_is_made_again_when_it_is_asked_for(cluster):
 def test_a_file_that_ends_its_decoder_each_time_is_given_up_and_stalls_nothing(cluster, tools):
     for program in (tools / "ffmpeg", tools / "ffprobe"):
         program.unlink(missing_ok=True)
-        program.write_text(f"#!/bin/sh\nexec {installed('sleep')} 60\n")  # so no decoder ends by itself
+        program.write_text(f"#!/bin/sh\nexec {installed('sleep')} 60\n")  # so the decoder never exits by itself
         program.chmod(0o755)
-    cluster.stop_gateway()  # or it could notice the new programs later, and try the file again
+    cluster.stop_gateway()  # otherwise it might notice the new programs later and retry the file
     start_again(cluster)
     user = someone(cluster)
     file_id = user.upload("slow.mp4", bare_video(1_550_136_600)).file_id
@@ -105,7 +105,7 @@ def test_a_file_that_ends_its_decoder_each_time_is_given_up_and_stalls_nothing(c
         for worker in workers(cluster):
             with suppress(psutil.NoSuchProcess):
                 for child in worker.children():
-                    if child.children():  # it has the whole file, and waits for the program
+                    if child.children():  # the child has the whole file and is waiting for the program
                         child.kill()
                         killed.add(child.pid)
         return asked.done()

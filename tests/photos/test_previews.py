@@ -1,4 +1,4 @@
-"""Thumbnails and previews of real files through a real gateway: what they show, what they cost, and bad input."""
+"""Test thumbnails and previews of real files through a real gateway: their content, their cost and invalid input."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ def test_only_both_ends_of_a_long_video_are_read(user):
     cluster = user.cluster
     file_id = user.upload("long.bin", film[:index] + padding + film[index:]).file_id
     middle = cluster.chunks_of(file_id)[3]
-    cluster.change(f"UPDATE extent SET position = 99 WHERE chunk_id = '{middle}'")  # reading it would fail
+    cluster.change(f"UPDATE extent SET position = 99 WHERE chunk_id = '{middle}'")  # makes any read of this chunk fail
     user.move(file_id, name="long.mp4")
     try:
         assert all(map(is_upright, pictures(user, file_id)))

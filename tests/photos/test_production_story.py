@@ -1,4 +1,4 @@
-"""A photo gets its date and thumbnail, with the production defaults."""
+"""Test that a photo gets its date and thumbnail with the production defaults."""
 
 import io
 

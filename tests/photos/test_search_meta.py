@@ -1,4 +1,4 @@
-"""Photos are found by their captions, people, kinds and days, and a caption goes wherever its file goes."""
+"""Test searching photos by caption, people, kind and date, and that captions stay with their files."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def describe(database, person, file_id, caption=WEDDING, *, keeps_existing=False
 
 
 def found(database, person, *, only_favourites=False, **terms):
-    """Return the IDs that a search finds, read in pages of one, after checking that its months count as many."""
+    """Return the matching file IDs, fetched one per page, and check that the monthly counts add up."""
     wanted = PhotoFilter(only_favourites=only_favourites, search=PhotoSearch(**terms), joins_live_photos=True)
     photos, after = database.read(timeline.page, person, wanted, None, 1)
     while after:

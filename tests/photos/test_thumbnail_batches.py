@@ -1,4 +1,4 @@
-"""Many thumbnails in one request, through a real gateway: each has its own outcome, and the request has limits."""
+"""Test batch thumbnail requests through a real gateway: the result for each thumbnail, and the request limits."""
 
 from __future__ import annotations
 
@@ -59,13 +59,13 @@ def test_a_member_gets_no_thumbnail_once_the_share_has_ended(user):
 
 
 def test_a_response_whose_gateway_is_killed_does_not_look_complete(movable):
-    """A browser would keep a complete response for a week."""
+    """A browser would cache a complete response for a week."""
     user = someone(movable)
     browser = Browser(user)
     name = f"{user.upload('a.jpg', jpeg()).file_id}.1"
     before = browser.thumbnails(name)[name]
 
-    # The refusal arrives at once, while the thumbnail waits for the frozen nodes.
+    # The error for the unknown file arrives immediately, while the thumbnail is waiting for the paused nodes.
     movable.pause("node1", "node2")
     answer = browser.get("/thumbnails", params={"id": ["unknown.1", name]}, stream=True)
     pieces = answer.iter_content(None)

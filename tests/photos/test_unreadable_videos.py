@@ -1,4 +1,4 @@
-"""What a video costs the nodes' lines while one of its chunks cannot be read, and after a crash."""
+"""Test how much node bandwidth a video uses while one of its chunks is unreadable, and recovery after a crash."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SETTINGS = {
     "previews_video_copy_mb": 20,
     "cluster_replication_factor": 1,
     "cluster_write_quorum": 1,
-    # Proofs and scrubs would read chunks, too.
+    # Storage proofs and scrubs would also read chunks.
     "cluster_proof_s": 0,
     "upkeep_scrub_days": 3650,
     "cluster_offline_after_s": 3 * DAY_S,
@@ -43,12 +43,12 @@ def cluster(make_cluster):
 
 @pytest.fixture(scope="module")
 def film():
-    """A video of three chunks."""
+    """A video that spans three chunks."""
     return video(seconds=1) + random.Random(1).randbytes(9 << 20)
 
 
 def upload(user, film):
-    """Return the video's ID, and the node and the file that hold its last chunk."""
+    """Upload the video and return its ID, plus the node and file that store its last chunk."""
     cluster = user.cluster
     file_id = user.upload("a.mp4", film).file_id
     cluster.wait(lambda: user.ls().files[0].media.state == "ready", 6 * PATIENCE_S)
@@ -71,7 +71,7 @@ def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_
         cluster.advance(seconds)
     assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)
 
-    # The warning ends after a day, so the clock stops as soon as the job is given up.
+    # The warning expires after a day, so stop advancing the clock as soon as the job has been given up.
     for _ in range(48):
         cluster.advance(HOUR_S)
         if cluster.rows("SELECT 1 FROM job WHERE given_up_at IS NOT NULL"):
@@ -102,7 +102,7 @@ def test_a_video_whose_node_is_away_for_a_week_costs_nothing_and_then_gets_its_c
 def test_a_copy_whose_gateway_is_killed_is_made_after_its_lease(cluster, film):
     user = someone(cluster)
     file_id, node_id, _ = upload(user, film)
-    # The download stalls at the frozen node, so the job is still running when the gateway dies.
+    # The download stalls on the paused node, so the job is still running when the gateway is killed.
     cluster.pause(node_id)
     user.link(file_id)
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM job WHERE lease_id IS NOT NULL"), what="the attempt")

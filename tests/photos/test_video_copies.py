@@ -1,4 +1,4 @@
-"""Small copies of videos, and HEIC photos as JPEG, over real HTTP."""
+"""Test small copies of videos and HEIC-to-JPEG conversion over real HTTP."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ pytestmark = pytest.mark.slow
 COPIES = {**CALM, "previews_video_copy_mb": 20}
 LINE_BYTES_S = 1_600_000 // 8
 DAY_S = 86_400
-IDLE_S = 6 * PATIENCE_S  # a copy gets only the processor time that all other tests leave
+IDLE_S = 6 * PATIENCE_S  # transcoding only gets the CPU time left over by other tests
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])
@@ -122,7 +122,7 @@ def test_a_full_account_gets_a_copy_only_in_place_of_one_that_is_a_day_old(eithe
     user, other = someone(either), someone(either)
     first, second = (user.upload(f"{n}.mp4", video(seed=n, seconds=1)).file_id for n in range(2))
     assert played(user, first) == "ready"
-    limit_quota(user, 5 * (550_857 + 100))  # a fifth holds the most that one second can take, and 100 bytes
+    limit_quota(user, 5 * (550_857 + 100))  # a fifth of the quota fits the largest one-second copy, plus 100 bytes
     assert played(user, second) == "none"
     assert state(user, second, play=1) == "none"
     assert played(other, other.upload("a.mp4", video(seconds=1)).file_id) == "ready"
@@ -157,11 +157,11 @@ def test_a_copy_of_noise_starts_within_two_seconds_of_a_slow_line_and_never_stal
 
 
 def held_by(processes, prefix):
-    """Return the contents of the open files of some processes whose names begin in this way."""
+    """Return the contents of the files that `processes` have open and whose paths start with `prefix`."""
     found = []
     for process in processes:
         for path in Path(f"/proc/{process.pid}/fd").glob("*"):
-            with suppress(OSError):  # closed meanwhile
+            with suppress(OSError):  # the file has since been closed
                 found += [path.read_bytes()] if str(path.readlink()).startswith(prefix) else []
     return found
 
@@ -174,7 +174,7 @@ def test_an_original_waits_for_its_conversion_encrypted_on_the_disk_and_not_in_m
     others = set(psutil.Process().children(recursive=True))
 
     async def content():
-        yield film + padding  # the child has taken nearly all of it when this returns
+        yield film + padding  # by the time this returns, the child process has read nearly all of it
         decoding = set(psutil.Process().children(recursive=True)) - others
         assert not [one for one in held_by(decoding, "/memfd:content") if one]
         (waiting,) = held_by(decoding, str(tmp_path))

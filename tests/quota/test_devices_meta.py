@@ -1,4 +1,6 @@
-"""The owner hears once of a full drive, a refused device and a silent phone, and learns what suffices."""
+"""Test that the owner is notified once about a full drive, a rejected device or an inactive phone, and is told how much
+storage to add.
+"""
 
 from __future__ import annotations
 
@@ -114,7 +116,7 @@ def test_a_refused_device_is_told_once_and_its_files_are_missing_until_they_arri
     database.run(auto_free.choose, ada, is_on=True)
     database.put(phone, "a.jpg", 10)
     assert missing(database, phone) == ["b.jpg"]
-    database.put(ada, "b.jpg", 10)  # from the page
+    database.put(ada, "b.jpg", 10)  # uploaded from the web app
     database.put(phone, "notes.txt", 1)
     (backup,) = database.read(devices.backups, ada.account_id).values()
     assert (backup.last_photo, backup.missing) == ("a.jpg", [])
@@ -126,7 +128,7 @@ def test_a_refused_photo_stays_missing_when_another_photo_of_its_name_arrives(da
     refuse(database, refused, "IMG_0001.JPG", 200)
     database.put(other, "IMG_0001.JPG", 10)
     assert missing(database, refused) == ["IMG_0001.JPG"]
-    database.put(ada, "IMG_0001.JPG", 20)  # from the page
+    database.put(ada, "IMG_0001.JPG", 20)  # uploaded from the web app
     assert missing(database, refused) == ["IMG_0001.JPG"]
     set_quota(database, 1000)
     database.put(refused, "IMG_0001.JPG", 200)

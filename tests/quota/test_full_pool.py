@@ -1,4 +1,4 @@
-"""A pool that is full of deleted files, and one with too few or too many copies."""
+"""Test a pool that is full of deleted files, and a pool with too few or too many copies."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator
     delete_a_minute_ago()
     tiny.wait(lambda: "8.0 MB  deleted but retained" in admin(tiny, "--status"))
     status = admin(tiny, "--status")
-    # The backup and its change log take some kilobytes, too.
+    # The backup and its change log also take up a few kilobytes.
     assert re.search(r"8\.[01] of 8\.4 MB, 9[56]%", status)
     assert re.search(r"pool is 9[56]% full: add a node, or free up 8\.0 MB", status)
     assert "will lose 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
@@ -128,7 +128,7 @@ def test_extra_versions_stay_although_a_small_second_node_is_full(make_cluster: 
     ada.upload("thesis", b"two")
     ada.upload("film", content(CHUNK * 7 // 4))
     cluster.wait(lambda: "too_small" in admin_json(cluster, "--status")["warning_codes"], what="the full box")
-    # The gateway keeps its view of the nodes for a moment, so one round might not see the full box yet.
+    # The gateway briefly caches the state of the nodes, so a single run might not see that the remote node is full.
     wait_rounds(cluster, 3)
     cluster.run_round("reclaiming")
     assert cluster.rows("SELECT size_bytes FROM version WHERE is_extra") == [(CHUNK,)]

@@ -1,4 +1,6 @@
-"""Owners see and drop whatever holds their quota, and what a guest began ends with the permission to write."""
+"""Test that owners can see and cancel uploads that reserve their quota, and that a guest's uploads and locks are
+removed when the guest loses write access.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +50,7 @@ def reserved(user: User) -> int:
 
 
 def listed(user: User, *, whole_drive: bool = True) -> dict[str, pb.UploadStatus]:
-    """Return the uploads by name, read in pages of one."""
+    """Return the uploads by name, fetching one per page."""
     request = pb.ListUploadsRequest(session_token=user.token, page_size=1, whole_drive=whole_drive)
     found = {}
     while True:

@@ -1,4 +1,6 @@
-"""What takes space in the database has limits that grow with the quota. A drive above them keeps working."""
+"""Test the limits on items that take up database space. They scale with the quota, and a drive that exceeds them keeps
+working.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +51,7 @@ def dav(person: Caller, *names: str) -> DavRequest:
 
 
 def double(database: Meta, person: Caller, times: int) -> None:
-    """Copy the folder `f` into itself, by way of a second folder."""
+    """Repeatedly copy the folder `f` into itself, via a temporary folder."""
     for turn in range(times):
         database.run_copying(
             lambda draft: writing.copy(dav(person, "f"), writing.Destination(("g",), False, MIME, draft=draft), LIMITS)

@@ -1,4 +1,6 @@
-"""Upkeep finds the uploads and locks of guests who lost their access in any way, on both engines."""
+"""Test that maintenance finds the uploads and locks of guests who have lost access for any reason, on both database
+engines.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +32,7 @@ pytestmark = pytest.mark.quick
 
 
 def visit(database: Meta) -> tuple[Caller, Caller, str, str]:
-    """Let a guest begin an upload and take a lock. Return owner, guest, the share and the folder inside it."""
+    """Have a guest start an upload and take a lock. Return the owner, guest, share ID and subfolder ID."""
     owner, guest = database.enroll(), database.enroll()
     top = database.mkdir(owner, "Top")
     inner = database.mkdir(owner, "inner", top)
@@ -59,7 +61,7 @@ def test_what_a_guest_began_ends_with_the_access(database: Meta, way: str) -> No
     for person in (owner, bystander):
         database.run(lapsed.end, person.account_id)
     assert (database.used(owner.account_id), database.used(bystander.account_id)) == ((0, 0), (0, 5))
-    # A lock belongs to a path, and the guest may still write to that one.
+    # A lock belongs to a path, and after a move to another folder or the trash the guest can still write to that path.
     assert len(database.rows("SELECT 1 FROM dav_lock")) == (2 if way in {"moved", "trashed"} else 1)
 
 

@@ -1,4 +1,6 @@
-"""A file's versions make way for its owner's new one if that does not fit otherwise, and only once it is stored."""
+"""Test that a file's versions are evicted when the owner's new version wouldn't otherwise fit, but only once the new
+version is stored.
+"""
 
 from __future__ import annotations
 

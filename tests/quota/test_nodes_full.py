@@ -1,4 +1,4 @@
-"""Test uploads when the storage nodes are full or too few."""
+"""Test uploads when the storage nodes are full or there aren't enough of them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start two nodes of 20 MiB, which both must hold every chunk."""
+    """Start two 20 MiB nodes, both of which must store every chunk."""
     settings: dict[str, Any] = {
         **NOTHING_MOVES,
         "drive_new_account_mb": 64,
@@ -106,7 +106,7 @@ def test_full_nodes_refuse_and_deleting_makes_room_and_others_take_their_place(t
 def test_nodes_that_find_out_only_now_that_their_disks_are_full_are_told_of_as_full(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    """The next heartbeat comes after a minute, and the restarted gateway does not know what it sent before."""
+    """The next heartbeat is a minute away, and the restarted gateway doesn't know what it has already sent."""
     slow = {"cluster_heartbeat_s": 60, "cluster_offline_after_s": 120}
     small = {"capacity_gb": 6 / 1024, "drive_new_account_mb": 20, "drive_overcommit": 100}
     cluster = make_cluster(nodes=2, **{**small, **slow})

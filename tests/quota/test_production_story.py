@@ -1,4 +1,4 @@
-"""A customer fills her storage, with the production defaults."""
+"""Test a customer filling their storage, with the production defaults."""
 
 import pytest
 

@@ -1,6 +1,6 @@
-"""Whatever an account does, by whichever protocol, what it stores stays within a multiple of its quota.
+"""Test that an account's storage stays within a multiple of its quota, whatever it does over any protocol.
 
-docs/limits.md states the multiples. The counters must also equal a recount after every step.
+The multiples are documented in docs/limits.md. The counters must also match a recount after every step.
 """
 
 from __future__ import annotations
@@ -41,10 +41,10 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 QUOTA = 16 * MIB
-ON_NODES = 5 * QUOTA  # each chunk counted once
+ON_NODES = 5 * QUOTA  # counting each chunk once
 IN_DATABASE = 5 * QUOTA + 100 * MIB
 DATA = os.urandom(CHUNK)
-FILM = 2 * DATA + b"x"  # just large enough for the direct way
+FILM = 2 * DATA + b"x"  # just large enough for a direct upload
 SEALED = bytes(CHUNK + TAG_BYTES)
 ENTRANCES = ("stream", "batch", "resumable", "direct", "put", "tus", "webdav", "lock", "link")
 NAME = st.sampled_from(["a", "b", "a.tmp"])
@@ -70,7 +70,7 @@ UNCOUNTED = """
 
 @contextmanager
 def may_be_refused() -> Iterator[None]:
-    """Ignore a refusal, but not a failure of the server."""
+    """Suppress rejected requests, but let server errors propagate."""
     try:
         yield
     except grpc.RpcError as failure:
@@ -82,7 +82,7 @@ def may_be_refused() -> Iterator[None]:
 
 
 class Account(RuleBasedStateMachine):
-    """An owner and a guest who may write, both of whom work in the owner's folder `f`."""
+    """An owner and a guest with write access, both working in the owner's folder `f`."""
 
     cluster: Cluster
 
@@ -180,7 +180,7 @@ class Account(RuleBasedStateMachine):
 
     @rule(is_guest=st.booleans())
     def announce_and_send_nothing(self, is_guest: bool) -> None:
-        """No limit counts such uploads, so they must leave no chunks in the database."""
+        """These uploads don't count towards any limit, so they must not leave chunks in the database."""
         before = set(self.cluster.rows("SELECT chunk_id FROM chunk"))
         for _ in range(3):
             with may_be_refused():
@@ -286,7 +286,7 @@ class Account(RuleBasedStateMachine):
         return sizes
 
     def database_bytes(self) -> int:
-        if self.cluster.database:  # live rows, uncompressed, and as much again for indexes
+        if self.cluster.database:  # uncompressed live rows, doubled to allow for indexes
             sizes = (f"(SELECT COALESCE(SUM(LENGTH(t::text)), 0) FROM {one._meta.table_name} t)" for one in TABLES)
             return 2 * int(self.cluster.rows(f"SELECT {' + '.join(sizes)}")[0][0])
         pages = "SELECT (page_count - freelist_count) * page_size"
@@ -294,7 +294,10 @@ class Account(RuleBasedStateMachine):
 
 
 def take_known_ways(account: Account) -> None:
-    """Take the steps that once broke the law, and overwrite by every entrance. A short random run may miss them."""
+    """Run the steps that once broke the invariants, and overwrite a file with each upload method.
+
+    A short random run might miss these cases.
+    """
     steps = [
         partial(account.announce_and_send_nothing, False),
         partial(account.leave_unfinished, False, "a", "tickets"),

@@ -1,4 +1,4 @@
-"""A change that pushes an old version out needs only the difference of their sizes, on both engines."""
+"""Test that a change that evicts an old version only needs quota for the size difference, on both database engines."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ def at_the_limit(database: Meta, *names: str, spare: int = 0) -> tuple[Caller, l
 
 
 def member_of(database: Meta, owner: Caller, entry_id: str) -> Caller:
-    """Return somebody who may write an entry. Versions make way only for their owner."""
+    """Return a member with write access to an entry.
+
+    Versions are only evicted to free up quota for their owner's changes.
+    """
     member = database.enroll()
     database.run(sharing.share, owner, entry_id, member.email, sharing.Terms("write", None))
     return member

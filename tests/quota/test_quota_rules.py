@@ -1,4 +1,6 @@
-"""What fits into a quota, how much must be deleted for it, and how much more storage a full drive needs."""
+"""Test what fits in a quota, how much must be deleted to make a change fit, and how much extra storage a full drive
+needs.
+"""
 
 from __future__ import annotations
 

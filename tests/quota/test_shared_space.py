@@ -1,4 +1,6 @@
-"""On a drive that sells nothing, capacity and quotas follow the disks, and the operator's own figures stay."""
+"""Test that on a server that doesn't sell storage, capacity and quotas track the disks, while values set by the admin
+are kept.
+"""
 
 from __future__ import annotations
 

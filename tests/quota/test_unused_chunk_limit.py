@@ -1,4 +1,4 @@
-"""An account can't fill the nodes by uploading and deleting over and over. The nodes are in memory."""
+"""Test that an account can't fill the nodes by repeatedly uploading and deleting. Uses in-memory nodes."""
 
 from __future__ import annotations
 

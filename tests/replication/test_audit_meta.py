@@ -1,4 +1,4 @@
-"""The chunk audit keeps totals that equal a full count, and upkeep's work does not grow with the drive."""
+"""Test that the chunk audit's totals match a full count, and that maintenance work doesn't grow with the cluster."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ RANGE_ROWS, FILES = 20, 100
 
 @pytest.fixture
 def alice(database: Meta, monkeypatch: pytest.MonkeyPatch) -> Caller:
-    """Create a drive of 300 chunks that counts as large, and let the audit count it."""
+    """Create a cluster with 300 chunks, which is treated as large, and run the audit on it."""
     monkeypatch.setattr(audit, "RANGE_ROWS", RANGE_ROWS)
     monkeypatch.setattr(nodes, "COPIES_AT_ONCE", 30)
     person = database.enroll(quota=1 << 50)
@@ -84,7 +84,7 @@ def chunks_on(database: Meta, node_id: str) -> list[str]:
 
 
 def repair_batch(limit: int) -> list[str]:
-    """Do in the database what one batch of repair does, and return its chunks."""
+    """Simulate the database changes of one repair batch and return its chunk IDs."""
     found = shortages(2, 0, limit)
     for one in found:
         (target,) = set(NODES) - set(one.holders)
@@ -176,7 +176,7 @@ def test_one_pass_catches_what_left_no_note(database: Meta, alice: Caller) -> No
 def test_the_alarm_about_a_lost_file_ends_in_the_round_after_its_deletion(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 10, on=["node1"])
     database.lose(database.chunks_of(file_id)[0], "node1")
-    follow_notes(database)  # so it is now the last range in line
+    follow_notes(database)  # its range is now last in the queue
     assert database.read(census.count, 2).lost == 1
     database.run(changes.purge, alice, file_id)
     database.sweep()
@@ -208,7 +208,7 @@ def test_ranges_follow_the_size_of_the_drive_and_a_small_one_is_exact(database: 
 def test_a_large_drive_without_totals_is_read_in_parts(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After an upgrade or a restore, status and repair would otherwise hold every chunk in memory."""
+    """Otherwise, after an upgrade or restore, status and repair would load every chunk into memory."""
     kept, its = database.read(tallies.totals).tallies, chunks_on(database, "node1")
     for table in ("audit_range", "range_tally", "total_tally"):
         database.sql(f"DELETE FROM {table}")
@@ -309,7 +309,7 @@ def test_bad_copies_are_examined_in_turns(database: Meta, alice: Caller) -> None
 
 @pytest.fixture(scope="module")
 def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
-    """Open a database for this module alone, because PostgreSQL's plans depend on what other tests left."""
+    """Open a separate database, because rows left by other tests affect PostgreSQL's query plans."""
     with fresh_meta(postgres, tmp_path_factory) as meta:
         yield meta
 
@@ -327,7 +327,7 @@ def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alic
         "status": lambda: (census.count(2), overview.node_records()),
         "repair": lambda: shortages(2, HOUR, 30),
         "idle": idle_round,
-        "audit": lambda: audit.recount(tallies.ALL),  # of the first range
+        "audit": lambda: audit.recount(tallies.ALL),  # only counts the first range
         "inventory": inventory_page,
         "version limit": lambda: versions.overfull("", 10, RANGE_ROWS),
     }
@@ -339,11 +339,11 @@ def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alic
         database.sql("ANALYZE" if database.is_postgres else "SELECT 1")
         database.run(node_admin.drain, "node1", 2, "key")
         for work in works.values():
-            database.read(work_of, work)  # PostgreSQL reads the entries of deleted rows once more
+            database.read(work_of, work)  # warm-up: PostgreSQL reads the entries of deleted rows one more time
         return {name: database.read(work_of, work) for name, work in works.items()}
 
     small = measure()
     database.run(generated.files, alice.account_id, FILES, 10 * FILES, len(NODES))
     large = measure()
-    # The ranges differ by chance. Reading a whole table would cost ten times as much.
+    # Ranges vary randomly, so allow a margin. A full table scan would cost ten times as much.
     assert all(0 < large[name] < 4 * small[name] for name in works), (small, large)

@@ -1,4 +1,4 @@
-"""The consistency check reports no false findings when the cluster changes during the check."""
+"""Test that the consistency check reports no false positives when the cluster changes while it's running."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.quick
 
 
 class Listed:
-    """A node that lists these chunk ids. `afterwards` is called once, after the first page."""
+    """A fake node that lists the given chunk IDs. `afterwards` is called once, after the first page."""
 
     def __init__(self, *chunk_ids: str) -> None:
         self.chunk_ids = {*chunk_ids}

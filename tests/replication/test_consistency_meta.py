@@ -1,4 +1,4 @@
-"""The consistency check finds each kind of fault in the metadata, and reports nothing if there is none."""
+"""Test that the consistency check finds every kind of metadata fault, and reports nothing for healthy metadata."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.quick
 
 @pytest.fixture
 def alice(database: Meta) -> Caller:
-    """Create a person with live, copied, trashed and deleted entries, and with unfinished uploads."""
+    """Create a user with live, copied, trashed and deleted entries, and unfinished uploads."""
     alice = database.enroll()
     folder = database.mkdir(alice, "folder")
     database.put(alice, "a.txt", 10, 20, parent_id=folder)

@@ -1,4 +1,4 @@
-"""The comparison of metadata with the nodes' files reports real differences, and nothing that only looks like one."""
+"""Test that comparing the metadata with the files on the nodes reports real differences and no false positives."""
 
 from __future__ import annotations
 

@@ -1,4 +1,6 @@
-"""Damage, delete or swap chunk files. Downloads must return correct bytes or an error, and copies must be restored."""
+"""Test corrupted, deleted and swapped chunk files. Downloads must return the correct bytes or an error, and copies must
+be repaired.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 CHUNK = 4 << 20
-SMALL = 50_000  # bytes; such a file has one chunk
+SMALL = 50_000  # bytes; a file of this size has one chunk
 NOTICED_S = LAGGED_S + PATIENCE_S  # after one slow read, the gateway avoids a node for a while
 
 
@@ -113,7 +115,7 @@ def test_when_every_copy_of_a_chunk_is_bad_the_reader_gets_an_error_and_not_one_
 def test_chunk_files_that_changed_places_on_one_node_are_not_taken_for_each_other(
     cluster: Cluster, alice: User
 ) -> None:
-    """Each file has a valid header, so only the gateway can notice that it got another chunk."""
+    """Both files have valid headers, so only the gateway can detect that it received the wrong chunk."""
     (first, second), nodes, data = two_files_on_the_same_nodes(cluster, alice, "swapped-once")
     with nothing_mended(cluster):
         swap(cluster, nodes[0], first[1], second[1])
@@ -194,7 +196,7 @@ def test_a_file_whose_copies_were_all_lost_is_readable_again_when_their_folders_
 
 
 def small_file(user: User, name: str, data: bytes) -> tuple[str, str]:
-    """Upload a file, and return its ID and that of its only chunk."""
+    """Upload a single-chunk file and return its file ID and chunk ID."""
     file_id = user.upload(name, data).file_id
     (chunk_id,) = user.cluster.chunks_of(file_id)
     return file_id, chunk_id
@@ -203,9 +205,9 @@ def small_file(user: User, name: str, data: bytes) -> tuple[str, str]:
 def two_files_on_the_same_nodes(
     cluster: Cluster, user: User, name: str
 ) -> tuple[tuple[tuple[str, str], tuple[str, str]], list[str], list[bytes]]:
-    """Upload two files to the same nodes. Return their IDs and chunk IDs, the nodes, and their contents.
+    """Upload two files to the same nodes. Return their file and chunk IDs, the nodes and the contents.
 
-    Two of four files are always on the same nodes, because three nodes form only three pairs.
+    Three nodes form only three pairs, so at least two out of four files always end up on the same pair.
     """
     contents = [os.urandom(SMALL) for _ in range(4)]
     files = [small_file(user, f"{name}-{number}", data) for number, data in enumerate(contents)]
@@ -225,7 +227,7 @@ def swap(cluster: Cluster, node: str, first: str, second: str) -> None:
 
 @contextmanager
 def nothing_mended(cluster: Cluster) -> Iterator[None]:
-    """Pause the gateway, so that it cannot repair the damage before the test has checked it."""
+    """Pause the gateway so that it can't repair the damage before the test has checked it."""
     cluster.pause("gateway")
     try:
         yield
@@ -234,7 +236,7 @@ def nothing_mended(cluster: Cluster) -> Iterator[None]:
 
 
 def read_until_error(user: User, file_id: str) -> tuple[bytes, CloudError]:
-    """Start a download that must fail. Return the bytes that arrived before, and the error."""
+    """Start a download that is expected to fail. Return the bytes received so far and the error."""
     received = b""
     try:
         for piece in user.pieces(file_id):
@@ -245,7 +247,10 @@ def read_until_error(user: User, file_id: str) -> tuple[bytes, CloudError]:
 
 
 def outcome(user: User, file_id: str) -> bytes | str:
-    """Return the file's content, or the error code. A node that has just joined may not be reachable yet."""
+    """Return the file's content or the error code.
+
+    A node that has just joined may not be reachable yet.
+    """
     try:
         return user.download(file_id)
     except grpc.RpcError as failure:
@@ -253,11 +258,11 @@ def outcome(user: User, file_id: str) -> bytes | str:
 
 
 def whole_copies(cluster: Cluster, chunk_id: str) -> int:
-    """Return how many nodes have an intact file of this chunk, by the checksum in the database."""
+    """Count the nodes whose file for this chunk is intact, according to the checksum in the database."""
     ((checksum,),) = cluster.rows(f"SELECT checksum FROM chunk WHERE chunk_id = '{chunk_id}'")
     count = 0
     for node in ("node1", "node2", "node3"):
-        with suppress(FileNotFoundError):  # the node may move it to quarantine at any moment
+        with suppress(FileNotFoundError):  # the node may quarantine the file at any time
             stored = (cluster.node_folder(node) / chunk_id[:2] / chunk_id).read_bytes()
             data = stored[HEADER.size :]
             header = HEADER.pack(b"CGCHNK", 1, 0, len(data), bytes.fromhex(checksum))

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 SMALL = 2_000
-FILES = 130  # enough that one unknown file on a node is less than 1 %, the limit at which garbage collection stops
+FILES = 130  # enough to keep one unknown file below 1% of a node's files, the level that stops garbage collection
 GRACE_US = 3_600_000_000
 ALMOST_US = GRACE_US - 900_000_000
 NODES = ("node1", "node2")
@@ -47,13 +47,13 @@ SETTINGS: dict[str, Any] = {
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start two nodes, which both hold every chunk."""
+    """Start two nodes, both of which store every chunk."""
     return make_shared_cluster(nodes=len(NODES), **SETTINGS)
 
 
 @pytest.fixture(scope="module")
 def alice(cluster: Cluster) -> User:
-    """Create a user with so many files that a single unknown file is less than 1 % of a node's files."""
+    """Create a user with enough files that a single unknown file is less than 1% of a node's files."""
     alice = cluster.enroll("alice@example.com")
     with ThreadPoolExecutor(8) as threads:
         list(threads.map(lambda number: alice.upload(f"{number}.txt", os.urandom(SMALL)), range(FILES)))
@@ -110,7 +110,7 @@ def test_many_unknown_files_stop_collecting_on_their_node_until_they_are_gone(cl
 
 def test_an_older_database_deletes_none_of_the_files_that_it_does_not_know(cluster: Cluster, alice: User) -> None:
     older, newer = cluster.folder / "older.sqlite3", cluster.folder / "newer.sqlite3"
-    began_with = last_event(cluster)  # first, because the older database gives later events' IDs to new ones
+    began_with = last_event(cluster)  # read this first: the older database will reuse the IDs of later events
     back_up(cluster, older)
     newest = {name: small_file(alice, name)[1] for name in ("new1.txt", "new2.txt", "new3.txt")}
     cluster.stop_gateway()
@@ -131,7 +131,7 @@ def test_an_older_database_deletes_none_of_the_files_that_it_does_not_know(clust
 
 
 def test_an_empty_or_foreign_database_makes_no_node_delete_anything(cluster: Cluster, alice: User) -> None:
-    """A node belongs to the first cluster that it joined. An empty database waits for that one's backup."""
+    """A node belongs to the first cluster it joined. An empty database waits for that cluster's backup."""
     right = cluster.folder / "right.sqlite3"
     cluster.stop_gateway()
     back_up(cluster, right)
@@ -143,7 +143,8 @@ def test_an_empty_or_foreign_database_makes_no_node_delete_anything(cluster: Clu
     assert cluster.rows("SELECT count(*) FROM cluster WHERE restored_at IS NOT NULL") == [(1,)]
 
     cluster.kill("gateway", "node1")
-    # A database that still waits for a backup may switch to the node's cluster, so make this one an open server.
+    # A database that is still waiting for a backup may adopt the node's cluster, so turn this one into a normally
+    # running server.
     cluster.change(f"UPDATE cluster SET cluster_id = '{'f' * 32}', restored_at = NULL")
     cluster.start_gateway()
     assert cluster.start_node("node1", ready=False).wait() == Exit.NOT_NOW
@@ -214,14 +215,14 @@ def test_an_id_is_taken_over_only_when_its_node_is_gone_and_what_that_held_is_th
 
 
 def small_file(user: User, name: str) -> tuple[str, str]:
-    """Upload a file, and return its ID and that of its only chunk."""
+    """Upload a single-chunk file and return its file ID and chunk ID."""
     file_id = user.upload(name, os.urandom(SMALL)).file_id
     (chunk_id,) = user.cluster.chunks_of(file_id)
     return file_id, chunk_id
 
 
 def plant(cluster: Cluster, node: str, count: int) -> list[Path]:
-    """Create chunk files with an old date that the database does not know."""
+    """Create backdated chunk files that aren't in the database."""
     a_chunk = next(iter(cluster.chunk_files(node).values()))
     planted = []
     for _ in range(count):
@@ -243,7 +244,10 @@ def wait_for_inventories(cluster: Cluster) -> None:
 
 
 def see_another_collected(cluster: Cluster, user: User) -> None:
-    """Wait for a run of garbage collection: delete a file, end its grace period, and wait until its chunk is gone."""
+    """Wait for a garbage collection run.
+
+    To detect one, delete a file, expire its grace period and wait until its chunk is gone.
+    """
     file_id, chunk_id = small_file(user, "another.txt")
     user.delete(file_id, permanent=True)
     turn(cluster, chunk_id, YEAR_US)
@@ -273,7 +277,8 @@ def replace_database(cluster: Cluster, source: Path) -> None:
         path.unlink()
     shutil.copy(source, cluster.data / "metadata.sqlite3")
     with closing(sqlite3.connect(cluster.data / "metadata.sqlite3")) as database, database:
-        database.execute("DELETE FROM lease")  # otherwise the gateway would wait until its predecessor's lease expires
+        # otherwise the gateway would wait for the previous gateway's lease to expire
+        database.execute("DELETE FROM lease")
 
 
 def read_all(user: User, names: Iterable[str]) -> list[bytes]:
@@ -307,7 +312,7 @@ def instance(cluster: Cluster, node: str) -> str:
 
 
 def start_beside(cluster: Cluster, node: str) -> Program:
-    """Start a second process with the ID of this node and a folder of its own."""
+    """Start a second process with this node's ID and a separate data folder."""
     words = ["node", node, str(free_port()), "2", "--host", HOST, "--gateway", cluster.address]
     words += ["--data-dir", str(cluster.folder / "beside")]
     program = cluster.programs["beside"] = Program("beside", words, cluster.environment(), cluster.logs)

@@ -1,4 +1,6 @@
-"""The inventory of a large node is spread over its period, and a lost node's rows change in batches."""
+"""Test that a large node's inventory is spread over the inventory period, and that a lost node's rows are updated in
+batches.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +30,7 @@ PAGE, BATCH, CHUNKS = 10, 25, 120
 
 
 class Site:
-    """Two nodes that both hold all chunks. The inventory of node1 is due."""
+    """Two nodes that both store every chunk. An inventory is due on node1."""
 
     def __init__(self, database: Meta) -> None:
         self.database = database
@@ -76,14 +78,14 @@ def test_an_inventory_takes_several_rounds_and_counts_from_its_beginning(site: S
 
 
 def test_a_late_inventory_does_not_pause(site: Site, database: Meta) -> None:
-    """Otherwise a gateway that is restarted often would never finish one."""
+    """Otherwise a gateway that restarts often would never finish an inventory."""
     database.age("node", "inventory_at", HOUR, "node_id = 'node1'")
     site.round()
     assert (site.bad(), site.is_due()) == ([], False)
 
 
 def test_the_copies_of_a_replaced_disk_turn_bad_in_batches(site: Site, database: Meta) -> None:
-    site.round()  # an inventory of the old disk has begun
+    site.round()  # starts an inventory of the old disk
     site.node.chunks.clear()
     database.set_offline("node1")
     database.add_node("node1", instance_id="new disk")
@@ -100,7 +102,7 @@ def test_an_inventory_of_the_old_disk_does_not_count_for_the_new_one(
     site.round()
     site.node.chunks.clear()
     database.set_offline("node1")
-    database.add_node("node1", instance_id="new disk")  # at another gateway, so this one's view is old
+    database.add_node("node1", instance_id="new disk")  # via another gateway, so this gateway's view is stale
     with monkeypatch.context() as patched:
         patched.setattr("cloudgrpc.actions.nodes.nodes.VIEW_S", 1e12)
         asyncio.run(site.collector.take_inventories())

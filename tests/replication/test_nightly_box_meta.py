@@ -1,4 +1,6 @@
-"""Test what a box that is switched off at night costs in copies. The metadata decides, and the tests do as it says."""
+"""Test how many extra copies are made for a remote node that is switched off at night. The tests carry out whatever the
+metadata layer decides.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +31,7 @@ DELAY_US = int(Upkeep().repair_delay_s * SECOND_US)
 
 
 class Drive:
-    """The steady nodes `a` and `b`, and a box whose chunks have their other copy on `a`."""
+    """The always-on nodes `a` and `b`, and a remote node whose chunks also have a copy on `a`."""
 
     def __init__(self, database: Meta) -> None:
         self.database = database
@@ -43,7 +45,7 @@ class Drive:
         return self.database.read(spread.look, COPIES, DELAY_US)
 
     def tend(self) -> int:
-        """Make the missing copies and delete the surplus ones. Return how many were made."""
+        """Create missing copies and delete surplus ones. Return the number of copies created."""
         survey = self.survey()
         takers = {one.node_id: Candidate(one.node_id, one.free_bytes) for one in survey.members.values() if one.takes}
         orders = repair.plan(self.database.read(copies.short, survey, 100), takers, frozenset(takers), lambda: 0.5)
@@ -58,7 +60,7 @@ class Drive:
         return len(orders)
 
     def absence(self, length_us: int = NIGHT_US, way_back: str = "restart") -> int:
-        """Let the box leave and return. Return how many copies were made."""
+        """Take the remote node offline and bring it back. Return the number of copies created."""
         self.database.set_offline("box", length_us)
         made = self.tend()
         if way_back == "restart":

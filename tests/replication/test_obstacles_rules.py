@@ -1,4 +1,4 @@
-"""Test which obstacles "Free up my phone" names, and what a drive with accepted copies promises and requires."""
+"""Test which obstacles "Free up my phone" reports, and what a cluster with accepted copies promises and requires."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test a drive on one machine whose operator has accepted few copies, and a box that joins it later."""
+"""Test a single-machine cluster whose admin has accepted fewer copies, and a remote node that joins it later."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def obstacles(cluster: Cluster, user: User) -> set[str]:
 
 
 def join_box(cluster: Cluster, capacity_gb: float) -> None:
-    """Start a node on another machine, to which nobody has given a zone."""
+    """Start a node on another machine, without assigning it a zone."""
     launcher = FAULTS / "elsewhere_launcher.py"
     cluster.start_node("box", launcher=launcher, node_address=f"{HOST}:{free_port()}", capacity_gb=capacity_gb)
 

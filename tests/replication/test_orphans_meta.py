@@ -1,4 +1,4 @@
-"""Which chunks may be deleted from nodes, and when. Every rule here protects files from losing their chunks."""
+"""Test which chunks can be deleted from nodes, and when. Every rule here protects files from losing their chunks."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ def alice(database: Meta) -> Caller:
 
 
 def put(database: Meta, person: Caller, *on: str) -> str:
-    """Store a file of one chunk on these nodes, and return the chunk's id."""
+    """Store a single-chunk file on the given nodes and return the chunk ID."""
     (chunk_id,) = database.chunks_of(database.put(person, new_id(), 10, on=on))
     return chunk_id
 
 
 def stray(database: Meta, node_id: str, chunk_id: str = "") -> str:
-    """Record a file on a node that is no known copy, as if an inventory had just found it. Return its chunk id."""
+    """Record a stray file on a node, as if an inventory had just found it, and return its chunk ID."""
     found = chunk_id or new_id()
     database.sql(
         f"INSERT INTO stray (node_id, chunk_id, first_seen_at) VALUES ('{node_id}', '{found}', {database.run(now)})"
@@ -158,7 +158,7 @@ def test_confirming_no_deleted_chunks_records_no_event(database: Meta, alice: Ca
 def test_a_chunk_without_copies_is_remembered_until_all_nodes_were_looked_at_twice_the_grace_later(
     database: Meta, alice: Caller
 ) -> None:
-    # A node may still have a chunk that was only planned. This row is then the only record of it.
+    # A node may still have a chunk that was only ever planned. In that case, this row is the only record of the chunk.
     upload_id, planned = database.begin(alice, "a", 10), new_id()
     database.run(plan, upload_id, Planned(0, planned))
     database.run(uploads.abandon, upload_id)
@@ -353,7 +353,7 @@ def test_an_inventory_taken_while_uploads_end_finds_no_stray_among_them(database
         assert strays(database) == {}
 
 
-# Strays: files on a node that are no known copies
+# Strays: files on a node that aren't recorded as copies
 
 
 def test_a_stray_is_due_after_its_grace_and_never_earlier(database: Meta, alice: Caller) -> None:
@@ -419,7 +419,7 @@ def test_an_extra_copy_of_a_needed_chunk_goes_only_after_those_that_stay_were_ve
     assert (set(waiting.keepers), waiting.checksum) == ({"node2", "node3"}, f"sum-{chunk_id}")
     assert not doom(database, chunk_id)
     assert not doom(database, chunk_id, "node2")
-    assert not doom(database, chunk_id, "node2", "node1")  # the copy that may be deleted does not count itself
+    assert not doom(database, chunk_id, "node2", "node1")  # the copy to be deleted doesn't count as verified
     assert doom(database, chunk_id, "node2", "node3")
     assert doomed(database) == {chunk_id}
 

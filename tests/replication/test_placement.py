@@ -1,4 +1,4 @@
-"""Test on which nodes a gateway stores chunks, depending on their zones and health."""
+"""Test how a gateway chooses nodes for chunks based on their zones and health."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.health import Health
     from cloudgrpc.meta.accounts.accounts import Caller
 
-LARGE = 200 << 10  # bytes; such a chunk is sent to a node by itself
-SMALL = 100  # bytes; such a chunk is sent together with others for the same node
+LARGE = 200 << 10  # bytes; a chunk of this size is sent to a node on its own
+SMALL = 100  # bytes; a chunk of this size is batched with others for the same node
 NUMBERS = itertools.count()
 
 
 @dataclass
 class Town:
-    """A gateway in this process, with the disks of its nodes."""
+    """An in-process gateway and the disks of its nodes."""
 
     components: GatewayComponents
     meta: Meta
@@ -68,7 +68,7 @@ class Town:
         return disk
 
     async def upload(self, size: int = SMALL) -> list[set[str]]:
-        """Upload a file, and return the nodes that hold each of its chunks."""
+        """Upload a file and return the nodes that store each of its chunks."""
         request = upload_request(self.alice, f"file{next(NUMBERS)}", size)
         answer = await self.components.transfers.uploads.upload(request, reader(cut(os.urandom(size))))
         chunks = self.meta.chunks_of(answer.file_id)
@@ -96,7 +96,8 @@ def meta(tmp_path: Path) -> Iterator[Meta]:
 
 @contextlib.asynccontextmanager
 async def town(meta: Meta, folder: Path) -> AsyncIterator[Town]:
-    # Nodes send only their first heartbeat. A later one would mark a node as online that a test marked as offline.
+    # Nodes only send their first heartbeat. A later one would bring a node back online after a test has marked it
+    # offline.
     calm: dict[str, Any] = {"heartbeat_s": 3600, "offline_after_s": 7200, "node_timeout_s": PATIENCE_S}
     cluster = config.Cluster(secret=SECRET, **calm)
     whole = config.Config(data=config.Data(folder=str(folder)), cluster=cluster)
@@ -127,7 +128,7 @@ def test_every_chunk_has_a_copy_in_each_of_two_zones(meta: Meta, tmp_path: Path)
             for node_id, zone in zones.items():
                 await here.add(node_id, zone)
             spread: list[set[str]] = []
-            # The node within a zone is random, so repeat until each node was chosen.
+            # The node within a zone is chosen at random, so keep uploading until every node has been chosen.
             while len(spread) < 12 or set().union(*spread) != set(zones):
                 spread += await here.upload()
                 assert {zones[node_id] for node_id in spread[-1]} == {"east", "west"}
@@ -174,7 +175,7 @@ def test_a_node_whose_calls_fail_gets_no_new_chunks_until_they_succeed_again(
             assert found.latency_s is not None
             told = [message for message in caplog.messages if "healthy" in message or "new chunks" in message]
             words = (
-                # 3 of 4 calls, but the weight of failures drops with time.
+                # 3 out of 4 calls, but the exact figure varies because failures lose weight over time.
                 r"this gateway has stopped sending new chunks to node1: \d\d% of recent requests to the node failed"
             )
             assert re.fullmatch(words, told[0])

@@ -1,4 +1,4 @@
-"""Laws of choosing nodes for copies, and of the number of copies."""
+"""Property tests for choosing the nodes that store copies, and for the number of copies."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def test_the_order_does_not_depend_on_how_the_nodes_were_listed(
     pairs: list[tuple[Candidate, float]], chance: random.Random
 ) -> None:
     eligible = [pair for pair in pairs if pair[0].free_bytes > 0]
-    assume(len({math.log(draw) / node.free_bytes for node, draw in eligible}) == len(eligible))  # no two tie
+    assume(len({math.log(draw) / node.free_bytes for node, draw in eligible}) == len(eligible))  # no ties
     shuffled = pairs[:]
     chance.shuffle(shuffled)
     assert placed(pairs, 1) == placed(shuffled, 1)
@@ -126,7 +126,8 @@ def test_a_node_comes_first_as_often_as_its_share_of_the_free_space() -> None:
 
 
 def test_chance_decides_between_small_nodes_beside_a_huge_one() -> None:
-    # One node has 10,000 times the free space of the others. The second copies still go to both of them.
+    # One node has 10,000 times as much free space as the other two. Second copies should still be spread across both
+    # small nodes.
     chance = random.Random(1)
     nodes = [Candidate("huge", 10 * TB), Candidate("small1", 1 << 30), Candidate("small2", 1 << 30)]
     tries = 1_000

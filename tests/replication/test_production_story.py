@@ -1,4 +1,4 @@
-"""A node dies for ever, with the production defaults."""
+"""Test the permanent loss of a node, with the production defaults."""
 
 import pytest
 

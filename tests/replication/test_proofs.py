@@ -1,4 +1,6 @@
-"""Test with real nodes that the gateway reads copies back, distrusts a node that lacks them, and spares honest ones."""
+"""Test storage proofs with real nodes: the gateway reads copies back and distrusts nodes that don't have them, but
+never honest nodes.
+"""
 
 from __future__ import annotations
 
@@ -66,7 +68,8 @@ def test_a_new_node_that_claims_much_gets_few_chunks_beside_a_proven_one(make_cl
     cluster.change("UPDATE node SET proofs = 288")
     cluster.start_node("new", capacity_gb=1_000_000)
     filled(cluster, 40)
-    assert len(cluster.chunk_files("new")) < 20  # two are expected, and by its claim it would get all
+    # about two are expected; going by its claimed capacity, it would get them all
+    assert len(cluster.chunk_files("new")) < 20
 
 
 def test_a_node_that_is_frozen_or_whose_files_are_deleted_meanwhile_fails_no_proof(
@@ -74,7 +77,7 @@ def test_a_node_that_is_frozen_or_whose_files_are_deleted_meanwhile_fails_no_pro
 ) -> None:
     cluster = make_cluster(nodes=2, **PROVING)
     truth = filled(cluster, 8)
-    cluster.stop_gateway()  # uploads on a busy machine would miss the next limits
+    cluster.stop_gateway()  # on a busy machine, uploads would exceed the timeouts set below
     before = proofs(cluster, "node1")
     cluster.start_gateway(cluster_node_timeout_s=2, drive_upload_lease_s=1, upkeep_grace_s=1.5)
     cluster.wait(lambda: proofs(cluster, "node1") >= min(before + 3, 288), 120, "some proofs")
@@ -98,14 +101,14 @@ def test_a_node_that_stays_online_but_never_delivers_a_chunk_is_distrusted_and_u
     cluster.stop_gateway()
     for path in cluster.chunk_files_and_pieces("node1").values():
         path.unlink()
-        path.mkdir()  # so that reading fails, and the node does not admit that the chunk is missing
+        path.mkdir()  # makes reads fail without the node reporting the chunk as missing
     cluster.start_gateway(upkeep_inventory_s=3600)
     cluster.wait(lambda: distrusted(cluster), 120, "node1 distrusted")
     assert failed_reads(cluster, "node1") >= 2 * MAX_STALLS
 
     cluster.stop_gateway()
-    cluster.stop("node1")  # it has become read-only, because repair could not write over those folders
-    cluster.start_gateway(cluster_proof_s=3600)  # or it would soon pass enough proofs with the new chunk
+    cluster.stop("node1")  # the node went read-only because repair couldn't overwrite those folders
+    cluster.start_gateway(cluster_proof_s=3600)  # otherwise the node would soon pass enough proofs with the new chunk
     cluster.start_node("node1")
     assert distrusted(cluster) == ["node1"]
     truth.upload("later.bin", b"later")

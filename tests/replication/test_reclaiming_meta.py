@@ -1,4 +1,4 @@
-"""Unused chunks on full nodes, and the parts of the disk space, on both engines."""
+"""Test reclaiming unused chunks on full nodes, and the disk usage breakdown, on both database engines."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_a_recent_backup_keeps_its_chunks_until_an_operator_pays_the_price(datab
     assert relieved(database) == {before}  # the backup is still being written
     database.run(recent_backups.finish, backup_id, made_at)
     assert relieved(database) == {before, after}
-    assert not database.read(reclaiming.price, None, 0).backups  # once it is old
+    assert not database.read(reclaiming.price, None, 0).backups  # as if the backup were already old
     price = database.read(reclaiming.price, None, HOLDS.backup_us)
     assert (price.disk_bytes, [size for _, size in price.backups]) == (STORED, [STORED])
     unpriced = database.orphan(alice)
@@ -103,14 +103,17 @@ def test_each_byte_on_disk_counts_in_one_part(database: Meta, unsealed: None) ->
 
 
 def trimmed(database: Meta, account_id: str, allowed: int, holds: reclaiming.Holds = HOLDS) -> tuple[set[str], int]:
-    """Return the doomed chunks, and how many are still too many. Each of these tiny ones counts as a block."""
+    """Trim the account's unused chunks. Return those marked for deletion and the remaining excess count.
+
+    Each of these tiny chunks counts as a full block.
+    """
     excess = database.read(reclaiming.excess, account_id, allowed * UNUSED_CHUNK_BYTES, holds, 100)
     database.run(reclaiming.trim, account_id, excess.chunk_ids, holds)
     return set(database.run(orphans.doomed_on, "pool", 100)), excess.rest_bytes // UNUSED_CHUNK_BYTES
 
 
 def unconfirmed(database: Meta, person: Caller) -> str:
-    """Return a chunk that an upload planned before it was abandoned."""
+    """Return the ID of a chunk that was planned by an upload that was then aborted."""
     upload_id, chunk_id = database.begin(person, "never", 1), new_id()
     database.run(plan, upload_id, Planned(0, chunk_id))
     database.run(uploads.abandon, upload_id)

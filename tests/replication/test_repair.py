@@ -1,4 +1,4 @@
-"""Making missing copies on nodes in memory: chunks that cannot be copied now do not delay the others."""
+"""Test repair with in-memory nodes. Chunks that can't currently be copied must not delay the others."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ FAILURES = {
 
 
 class Target(FakeNode):
-    """A node that records which chunks it should copy. Copying from the port of the node "sick" fails."""
+    """A node that records which chunks it's asked to copy. Copying from the port of the "sick" node fails."""
 
     def __init__(self, name: str, failure: CloudError) -> None:
         super().__init__(name)
@@ -61,7 +61,7 @@ class Target(FakeNode):
 
 
 class Town:
-    """The repair of one gateway, and three nodes. Only the node "target" takes copies."""
+    """A gateway's repair job and three nodes. Only the "target" node accepts copies."""
 
     def __init__(self, database: Meta, failure: CloudError) -> None:
         self.database = database
@@ -70,8 +70,8 @@ class Town:
             database.run(nodes.register, replace(introduction(name), port=port, is_read_only=name != "target"))
         self.target = Target("target", failure)
         self.stores = stores = {"sick": FakeNode("sick"), "well": FakeNode("well"), "target": self.target}
-        stores["sick"].is_away = True  # also for the gateway, which would otherwise pass its chunks on
-        settings = config.Cluster(offline_after_s=3600)  # the nodes of these tests send no heartbeats
+        stores["sick"].is_away = True  # unreachable for the gateway too, which would otherwise relay its chunks
+        settings = config.Cluster(offline_after_s=3600)  # the nodes in these tests don't send heartbeats
         self.nodes = Nodes(
             database.database, settings, database.run(cluster_id), NodeWatch(), lambda node: stores[node.node_id]
         )
@@ -85,9 +85,9 @@ class Town:
 
 
 def fill(node_id: str, count: int, length: int = 1, prefix: str = "0") -> list[str]:
-    """Create chunks with one copy each, and return their ids.
+    """Create chunks with one copy each and return their IDs.
 
-    They are inserted directly, since so many uploads take long.
+    The rows are inserted directly, because this many uploads would be slow.
     """
     ids = [prefix + new_id()[1:] for _ in range(count)]
     Chunk.insert_many([{"chunk_id": one, "length": length, "checksum": "c", "created_at": 1} for one in ids]).execute()
@@ -105,13 +105,13 @@ def test_more_chunks_than_are_planned_at_once_that_cannot_be_copied_do_not_hold_
 
     async def main() -> None:
         assert await town.round() == (True, True)
-        assert well not in town.target.asked  # the failing chunks were as urgent, and filled the first batch
+        assert well not in town.target.asked  # the failing chunks were equally urgent and filled the first batch
         tried = len(town.target.asked)
         assert tried == BATCH if isinstance(failure, DiskFailed) else tried <= AT_ONCE
         assert await town.round() == (True, True)
         assert database.state(well, "target") == "good"
         assert len(town.target.asked) == tried + 1 + (MORE if isinstance(failure, DiskFailed) else 0)
-        # With nothing else to do, the failing chunks are tried again, and then the repair pauses.
+        # With nothing else to do, repair retries the failing chunks and then pauses.
         assert await town.round() == (False, True)
         assert set(town.target.asked) == {*sick, well} or not isinstance(failure, DiskFailed)
         town.target.failure = None

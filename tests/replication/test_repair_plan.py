@@ -1,4 +1,4 @@
-"""Laws of planning repairs: which node copies a chunk to which, and where no copy may go."""
+"""Property tests for repair planning: the source and target of each copy, and which nodes must never be targets."""
 
 from __future__ import annotations
 

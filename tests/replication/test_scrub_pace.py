@@ -1,4 +1,6 @@
-"""Laws of pacing: a scrub reads all chunks evenly and in time, and repair slows down for users but never stops."""
+"""Property tests for pacing: a scrub reads all chunks evenly and on time, and repair slows down for users but never
+stops.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +36,7 @@ def test_whatever_was_read_is_followed_within_the_time_of_a_pass(after: str, spa
 
 @given(SPANS, st.lists(st.floats(0, 1), min_size=1, max_size=5), st.floats(0, 1))
 def test_no_chunk_is_unread_for_longer_than_the_span(span: float, speeds: list[float], place: float) -> None:
-    """Simulate passes of varying speed, each of which reads the chunk at the same position among the ids."""
+    """Simulate passes at varying speeds, each reading the chunk at the same position in the ID range."""
     began, last_read = 0.0, None
     for speed in speeds:
         read_at = began + place * speed * scrub.PASS_PART * span
@@ -88,7 +90,7 @@ def test_two_failed_proofs_within_fifty_bring_distrust_and_a_hundred_passed_ones
     [("STALLED STALLED", True), ("LOST STALLED STALLED", True), ("LOST LOST", False), ("STALLED LOST LOST", False)],
 )
 def test_distrust_is_put_down_to_stalls_until_two_chunks_were_lost(failures: str, has_only_stalled: bool) -> None:
-    trust = after(scrub.Trust(), False, *[True] * 50)  # a loss that is forgiven
+    trust = after(scrub.Trust(), False, *[True] * 50)  # a lost chunk that has since been forgiven
     for name in failures.split():
         trust = trust.after(scrub.ProofResult[name])
     assert trust.is_distrusted
@@ -96,7 +98,7 @@ def test_distrust_is_put_down_to_stalls_until_two_chunks_were_lost(failures: str
 
 
 def test_the_manual_states_how_soon_a_node_without_a_tenth_of_its_chunks_is_distrusted() -> None:
-    chances, hours = {(scrub.Trust(scrub.FULL_PROOFS), 0): 1.0}, {}  # by trust, and twelfths of an hour that passed
+    chances, hours = {(scrub.Trust(scrub.FULL_PROOFS), 0): 1.0}, {}  # keyed by trust and elapsed twelfths of an hour
     for _ in range(200):
         before, chances = chances, defaultdict(float)
         for (trust, steps), chance in before.items():

@@ -1,4 +1,6 @@
-"""Scrub passes in the metadata: any gateway can continue a pass where it stopped, and damaged copies are recorded."""
+"""Test scrub passes in the metadata: any gateway can resume a pass where it stopped, and damaged copies are
+recorded.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +64,7 @@ def test_a_pass_begins_a_fifth_of_the_span_after_the_node_came_or_the_last_pass_
 
 def test_a_pass_waits_until_its_place_is_due(database: Meta, alice: Caller) -> None:
     began = begun(database)
-    assert due(database) == ["node1"]  # nothing was read yet
+    assert due(database) == ["node1"]  # nothing has been read yet
     database.run(scrubs.note, "node1", began, "8" + "0" * 31, [])
     assert due(database) == []
     database.age("node", "scrub_began_at", int(SPAN * 0.41), "node_id = 'node1'")
@@ -121,7 +123,7 @@ def test_an_asked_pass_begins_anew_and_does_not_wait_and_the_old_one_ends_unnoti
     assert (node(database).scrub_after, node(database).scrub_began_at > began) == ("", True)
     assert not database.run(scrubs.end, "node1", began)
     noted = database.run(scrubs.note, "node1", began, "e" * 32, [(chunk_id, "damaged")])
-    assert (noted.bad, noted.is_going_on, node(database).scrub_after) == (1, False, "")  # its pass had ended
+    assert (noted.bad, noted.is_going_on, node(database).scrub_after) == (1, False, "")  # that pass had already ended
     new = begun(database)
     database.run(scrubs.note, "node1", new, "f" * 32, [])
     assert due(database) == NODES

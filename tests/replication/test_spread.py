@@ -1,4 +1,4 @@
-"""Laws of spreading copies over nodes: which are missing, which are surplus, and that balancing the nodes ends."""
+"""Property tests for copy placement: finding missing and surplus copies, and checking that rebalancing terminates."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ def test_first_go_draining_nodes_then_doubled_zones_then_the_fullest() -> None:
 def test_what_was_made_for_a_lack_ends_it_and_is_not_given_up_again(
     holders: list[str], members: dict[str, Member], wanted: int
 ) -> None:
-    """Otherwise the cluster would make and delete the same copy for ever."""
+    """Otherwise the cluster would keep creating and deleting the same copy forever."""
     held = list(holders)
     for _ in range(len(NODES) + 1):
         lack = lacking(held, members, wanted)
@@ -139,7 +139,7 @@ def test_without_named_zones_only_copies_are_lacking() -> None:
     assert lacking(["one", "two"], members, 2) is None
     assert lacking(["one"], members, 2) == Lack(1, 1, 1, 1000, is_urgent=True)
     assert lacking([], members, 2) is None
-    assert lacking(["one", "two", "three"], members, 4) is None  # all three nodes have a copy already
+    assert lacking(["one", "two", "three"], members, 4) is None  # all three nodes already have a copy
 
 
 def test_copies_in_one_zone_lack_another_while_a_node_there_can_take_one() -> None:
@@ -161,12 +161,12 @@ def test_what_a_draining_node_holds_is_lacking_but_not_urgent_while_it_can_be_re
     assert lack.is_urgent
 
 
-# Balancing the nodes
+# Rebalancing
 
 
 @st.composite
 def stored(draw: st.DrawFn) -> tuple[dict[str, Member], dict[str, list[str]], dict[str, int], int]:
-    """Draw nodes, the holders and lengths of chunks, and the number of wanted copies."""
+    """Generate the nodes, each chunk's holders and length, and the target number of copies."""
     nodes = draw(st.lists(st.sampled_from(NODES), unique=True, min_size=2))
     members = {
         node_id: replace(member(node_id, draw(st.sampled_from(["", "a", "b"]))), capacity_bytes=capacity)
@@ -207,7 +207,7 @@ def test_evening_out_ends_never_goes_below_the_wanted_copies_and_moves_no_byte_t
                 assert len({members[one].zone for one in nodes}) >= zones
                 left, step = left - lengths[chunk_id], step + lengths[chunk_id]
         if not step:
-            break  # every chunk is longer than the remaining difference
+            break  # every chunk is larger than the remaining imbalance
         assert used_on(move.source, held, lengths) >= int(mean * members[move.source].capacity_bytes)
         assert used_on(move.target, held, lengths) <= mean * members[move.target].capacity_bytes
     else:

@@ -1,4 +1,4 @@
-"""Counting which nodes hold copies, and deleting surplus copies but never one that is needed."""
+"""Test counting the copies on each node, and deleting surplus copies without ever deleting a needed one."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ NODES = ["node1", "node2", "node3", "node4"]
 pytestmark = [
     pytest.mark.quick,
     pytest.mark.usefixtures("unsealed"),
-]  # encryption would make chunks longer than the tests say
+]  # encryption would make the chunks longer than the tests expect
 
 
 @pytest.fixture
@@ -210,7 +210,7 @@ def test_of_what_no_file_needs_one_verified_copy_elsewhere_is_enough(database: M
 
 
 def test_nothing_on_a_node_that_is_away_is_given_up_before_it_is_back(database: Meta, alice: Caller) -> None:
-    """The node went offline after the survey, and its copy may be the last one when the node returns."""
+    """The node went offline after the survey. By the time it returns, its copy may be the only one left."""
     chunk_id, gone = put(database, alice, *NODES[:3]), database.orphan(alice, on=NODES[:3])
     spares = [Spare(one, "node3", ["node1", "node2"]) for one in (chunk_id, gone)]
     database.set_offline("node3")
@@ -237,7 +237,7 @@ def test_a_bad_copy_of_what_no_file_needs_is_given_up_when_another_node_has_it_w
 
 
 def test_whoever_gives_up_copies_at_once_leaves_the_wanted_ones(database: Meta, alice: Caller) -> None:
-    """Two gateways that lead by mistake may choose different copies of the same chunk."""
+    """If two gateways both think they're the leader, they may choose different copies of the same chunk."""
     chunk_ids = [put(database, alice, *NODES[:3]) for _ in range(6)]
     works = []
     for turn in range(4):
@@ -264,6 +264,6 @@ def test_a_copy_that_turns_bad_while_another_is_given_up_ends_in_repair_never_in
                 functools.partial(copies.mark_bad, chunk_id, "node1", "test"),
             ]
         )
-        # In either order a file stays on a disk, and no copy that is marked for deletion is read.
+        # In either order, a file remains on disk, and a copy that is marked for deletion is never read.
         assert database.state(chunk_id, "node1") == "bad"
         assert database.state(chunk_id, "node2") in {"good", "doomed"}

@@ -1,4 +1,7 @@
-"""Bytes on nodes that no quota counts: tickets without receipts, chunks sent again, abandoned and deleted uploads."""
+"""Test the limits on node space that doesn't count towards any quota.
+
+That space is used by unacknowledged direct uploads, resent chunks, and aborted or deleted uploads.
+"""
 
 from __future__ import annotations
 
@@ -39,9 +42,9 @@ MIB = 1 << 20
 FILM = os.urandom(3 * CHUNK_BYTES)
 SEALED = bytes(CHUNK_BYTES + TAG_BYTES)
 QUOTA = 13 * MIB
-BOUND = QUOTA + unused_limit_bytes(QUOTA) + unchecked_bytes(QUOTA) + len(FILM)  # on each node
-ROUNDS = 9  # of FILM, which is well above BOUND
-# Upkeep does not run, so only the uploads themselves can free space.
+BOUND = QUOTA + unused_limit_bytes(QUOTA) + unchecked_bytes(QUOTA) + len(FILM)  # per node
+ROUNDS = 9  # uploads of `FILM`, which add up to well over `BOUND`
+# Maintenance is disabled, so only the uploads themselves can free space.
 SETTINGS = {
     **CALM,
     "cluster_heartbeat_s": 0.5,
@@ -59,7 +62,8 @@ def started(folder: Path, nodes: int, capacity_mb: int, **changed: float) -> Ite
         cluster.close()
 
 
-# Not shared: a gateway without upkeep trusts its clock for a minute, and deletes nothing by age after that.
+# Not shared between tests: without maintenance, a gateway trusts its clock for only a minute, and then stops deleting
+# expired data.
 @pytest.fixture
 def large(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     yield from started(tmp_path_factory.mktemp("large"), 3, 1024)
@@ -67,7 +71,10 @@ def large(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 @pytest.fixture
 def small(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Start two nodes that FILM nearly fills. Uploads wait only two heartbeats for freed space, so these are long."""
+    """Start two nodes that `FILM` nearly fills.
+
+    The heartbeat interval is long because uploads wait only two heartbeats for space to be freed.
+    """
     yield from started(tmp_path_factory.mktemp("small"), 2, 14, cluster_heartbeat_s=4, drive_silence_s=5)
 
 
@@ -78,7 +85,7 @@ def someone(cluster: Cluster) -> User:
 
 
 def on_nodes(cluster: Cluster) -> int:
-    """Return the size of all chunks on the nodes, each counted once."""
+    """Return the total size of the chunks on the nodes, counting each chunk once."""
     files = {name: path for node_id in cluster.online() for name, path in cluster.chunk_files(node_id).items()}
     return sum(path.stat().st_size for path in files.values())
 

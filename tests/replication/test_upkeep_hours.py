@@ -1,4 +1,4 @@
-"""Test the hours that a real node sets for repair and scrubbing."""
+"""Test a real node's maintenance hours, which limit when repair and scrubbing run."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-# A gateway waits only a second for a new node's limits, and then goes on without any. A busy machine may need longer.
+# A gateway normally waits only a second for a new node's limits, then continues without them. A busy machine may need
+# longer.
 WAITING_GATEWAY = """
 import runpy
 from cloudgrpc.actions.replication import node_pace

@@ -1,4 +1,4 @@
-"""Test zones and health with real processes: where copies are stored, and how operators see a node that is silent."""
+"""Test zones and node health with real processes: where copies go, and how an unresponsive node looks to admins."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def test_chunks_with_both_copies_on_one_machine_are_reported_and_move_apart(
     truth.fill(dice(), 6, 1000)
     assert health()[1] == {"few_zones"}
 
-    cluster.start_node("other", node_disk_reserve_mb=10**9)  # it is full, so repair has to wait
+    cluster.start_node("other", node_disk_reserve_mb=10**9)  # this node is full, so repair has to wait
     assert health()[0] <= 0.5
     assert health()[1] == {"together"}
     doctor = cluster.run("doctor", "--data-dir", str(cluster.data), gateway_port=cluster.port)

@@ -1,4 +1,4 @@
-"""Check the structure of the repository: module docstrings, the size of folders, and the top-level files."""
+"""Check the repository's structure: module docstrings, folder sizes and top-level files."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "cloudgrpc"
-SHARE_OF_A_FOLDER = 1 / 3  # the largest part of all code that one folder may contain; the aim is a fifth
+SHARE_OF_A_FOLDER = 1 / 3  # maximum share of the code in one folder; we aim for a fifth
 TOP_LEVEL = {
     ".ci",
     ".gitattributes",
@@ -30,7 +30,7 @@ TOP_LEVEL = {
 
 
 def written_modules(folder: Path = PACKAGE) -> list[Path]:
-    """Return all modules that people wrote, without generated code."""
+    """Return all modules except generated ones."""
     return [path for path in sorted(folder.rglob("*.py")) if PACKAGE / "pb" not in path.parents]
 
 
@@ -39,7 +39,7 @@ def lines_of(path: Path) -> int:
 
 
 def test_the_top_level_holds_only_what_belongs_there() -> None:
-    # List the files through git, so that files that .gitignore excludes do not count.
+    # Use git to list the files, so that anything in .gitignore is skipped.
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
     assert {line.partition("/")[0] for line in listed.stdout.splitlines()} <= TOP_LEVEL

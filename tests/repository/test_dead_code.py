@@ -1,4 +1,4 @@
-"""Find code that the program and its scripts never use. Use by a test does not count."""
+"""Find code that neither the program nor its scripts use. Code that only tests use counts as unused."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from support.program import ROOT
 
 pytestmark = pytest.mark.quick
 
-# A library calls these, or a table names them in a string.
+# Names that are called by a library, or looked up from a string in a table.
 CALLED_BY_NAME = {
     "build.spec, and the process that scripts/page.py starts": "make_stub of_the_page",
     "Python": "__getattr__ __dir__ __init_subclass__ seekable readall _dealloc_warn",
@@ -34,7 +34,7 @@ def test_program_has_no_unused_function_class_or_argument() -> None:
     unused = [
         item.get_report()
         for item in vulture.get_unused_code()
-        # Fields are often read by a library or a template. Only an unused argument is certain.
+        # Libraries and templates often read fields, so the only variables that are certainly unused are arguments.
         if (item.typ not in {"variable", "attribute"} or item.confidence == 100) and "pb" not in item.filename.parts
     ]
     assert unused == []

@@ -1,4 +1,4 @@
-"""Check the syntax of every Mermaid diagram in the manual, as far as this is possible without a browser."""
+"""Check the syntax of the manual's Mermaid diagrams, as far as that's possible without a browser."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ WITHOUT_ARROW = re.compile(
 
 
 def faults(diagram: str) -> list[str]:
-    """Return the lines of a sequence diagram that Mermaid would reject or misunderstand."""
+    """Return the lines of a sequence diagram that Mermaid would reject or misinterpret."""
     names = set(re.findall(rf"^\s*(?:participant|actor) ({NAME})", diagram, flags=re.MULTILINE))
     wrong, opened = [], list[str]()
     for line in map(str.strip, diagram.splitlines()[1:]):
         message = re.fullmatch(rf"({NAME}){ARROW}({NAME}): \S.*", line)
-        if ";" in line or "#" in line:  # ";" would end the statement, and "#" would begin a character code
+        if ";" in line or "#" in line:  # ";" would end the statement, and "#" would start a character code
             wrong.append(line)
         elif message:
             wrong += [line] if {*message.groups()} - names else []
@@ -63,7 +63,6 @@ def test_a_diagram_is_well_formed(page: str, diagram: str) -> None:
     ],
 )
 def test_a_fault_is_found(line: str) -> None:
-    """Check that `faults` really finds mistakes."""
     assert faults(f"sequenceDiagram\nparticipant A\nactor B\n{line}\nA->>B: hello")
 
 

@@ -35,7 +35,7 @@ def test_the_api_page_names_every_rpc() -> None:
 
 
 def test_every_service_rpc_and_message_of_the_proto_has_a_comment() -> None:
-    """A comment stands above the declaration or, in a message, on a field."""
+    """The comment must be above the declaration or, for a message, on one of its fields."""
     proto = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_text(encoding="utf-8")
     messages = re.findall(r"(?m)^(//.*\n)?message (\w+) (\{.*\}.*|\{(?:.*\n)+?\})", proto)
     assert len(messages) == len(pb.DESCRIPTOR.message_types_by_name)

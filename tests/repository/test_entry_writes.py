@@ -1,4 +1,7 @@
-"""Only `meta/files/entry_updates.py` may change an entry's folder, name or version, because it has the side effects."""
+"""Check that only `meta/files/entry_updates.py` changes an entry's folder, name or version.
+
+That module handles the side effects of those changes.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ ALLOWED = (
 
 
 def find_writes(source: str) -> list[int]:
-    """Return the numbers of the lines that may write one of COLUMNS in an existing entry."""
+    """Return the line numbers of code that may write to any of `COLUMNS` in an existing entry."""
     nodes = list(ast.walk(ast.parse(source)))
     calls = [node for node in nodes if isinstance(node, ast.Call)]
     saved = {ast.unparse(call.func).removesuffix(".save") for call in calls if ast.unparse(call.func).endswith(".save")}
@@ -37,7 +40,7 @@ def find_writes(source: str) -> list[int]:
 
 def is_writing_call(call: ast.Call) -> bool:
     function = ast.unparse(call.func)
-    # The keyword of `**columns` is None, and may stand for any column.
+    # `keyword.arg` is None for `**columns`, which could include any column.
     names_column = any(keyword.arg is None or keyword.arg in COLUMNS for keyword in call.keywords)
     if function.rpartition(".")[2] == "update_row":
         return ast.unparse(call.args[0]).startswith("Entry.") and names_column

@@ -1,4 +1,4 @@
-"""Check how .venv is set up, with the oldest supported pip and a package index that the test creates."""
+"""Test setting up .venv, using the oldest supported pip and a temporary package index."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 
 from support.program import ROOT, package_index_environment
 
-# For each Python version, the pip that `python -m venv` installs in its first release, with the digest of the wheel.
+# The version and wheel digest of the pip that `python -m venv` installs in the first release of each Python version.
 OLDEST_PIP = {
     (3, 11): ("22.3", "1daab4b8d3b97d1d763caeb01a4640a2250a0ea899e257b1e44b9eded91e15ab"),
     (3, 12): ("23.2.1", "7ccf472345f20d35bdc9d1841ff5f313260c2c33fe417f48c30ac46cccabf5be"),
@@ -26,13 +26,13 @@ OLDEST_PIP = {
 
 pytestmark = [
     pytest.mark.slow,
-]  # each test starts pip several times, which takes seconds of CPU time
+]  # each test runs pip several times, which takes seconds of CPU time
 
 
 class Checkout:
-    """A checkout of the project with its own package index, the folder `index`.
+    """A checkout of the project with its own package index in the `index` folder.
 
-    Its run.txt names packages from there.
+    The checkout's run.txt lists packages from that index.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -45,7 +45,7 @@ class Checkout:
         shutil.copy(ROOT / "cloudgrpc" / "pb" / "__init__.py", self.folder / "cloudgrpc" / "pb")
 
     def offer(self, name: str, version: str, *metadata: str) -> str:
-        """Add a package to the index. Return the line that names it in a lock file."""
+        """Add a package to the index, and return its lock file line."""
         wheel = self.index / f"{name}-{version}-py3-none-any.whl"
         about = f"{name}-{version}.dist-info"
         with zipfile.ZipFile(wheel, "w") as file:
@@ -62,7 +62,7 @@ class Checkout:
         (self.folder / "scripts" / "locks" / "run.txt").write_text("".join(lines))
 
     def set_up(self, **settings: str) -> subprocess.CompletedProcess[str]:
-        """Set up .venv as scripts/run.py does."""
+        """Set up .venv the way scripts/run.py does."""
         kept = {name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "PYTHON"))}
         own = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(self.index)}
         return subprocess.run(
@@ -75,7 +75,7 @@ class Checkout:
         )
 
     def installed(self) -> set[str]:
-        """Return the installed packages with their versions, without pip and setuptools."""
+        """Return the installed packages and their versions, excluding pip and setuptools."""
         found = {path.stem for path in self.folder.glob(".venv/lib/*/site-packages/*.dist-info")}
         return {each for each in found if not each.startswith(("pip-", "setuptools-"))}
 
@@ -93,7 +93,7 @@ def checkout(tmp_path: Path, unpacked_pip: Path) -> Checkout:
 
 @pytest.fixture(scope="module")
 def unpacked_pip(oldest_pip: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The files of that pip, compiled once for all tests."""
+    """The oldest pip, unpacked and compiled once for all tests."""
     folder = tmp_path_factory.mktemp("pip")
     with zipfile.ZipFile(oldest_pip) as wheel:
         wheel.extractall(folder)
@@ -103,7 +103,7 @@ def unpacked_pip(oldest_pip: Path, tmp_path_factory: pytest.TempPathFactory) -> 
 
 @pytest.fixture(scope="module")
 def oldest_pip() -> Path:
-    """The wheel of the oldest pip. It is downloaded once from this machine's package index, and stored in .venv."""
+    """The oldest pip's wheel, downloaded once from this machine's package index and cached in .venv."""
     version, digest = OLDEST_PIP.get(sys.version_info[:2], OLDEST_PIP[max(OLDEST_PIP)])
     folder = Path(sys.prefix) / "oldest-pip"
     wheel = folder / f"pip-{version}-py3-none-any.whl"
@@ -162,7 +162,7 @@ def test_packages_in_the_callers_pythonpath_do_not_count_as_installed(checkout: 
 
 def test_without_a_package_index_the_cause_and_a_way_out_are_told(checkout: Checkout) -> None:
     checkout.lock(checkout.offer("parser", "1.0"))
-    # The port is reserved, but nothing listens on it, so it refuses every connection.
+    # The port is bound but not listening, so every connection is refused.
     with closing(socket.socket()) as silent:
         silent.bind(("127.0.0.1", 0))
         index = f"http://127.0.0.1:{silent.getsockname()[1]}/simple"

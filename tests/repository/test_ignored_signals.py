@@ -1,4 +1,6 @@
-"""Check that tests also pass if the run was started with ignored signals, as by nohup or in a script's background."""
+"""Check that tests still pass when the run starts with signals ignored, as under nohup or in a script's
+background job.
+"""
 
 from __future__ import annotations
 

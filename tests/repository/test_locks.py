@@ -1,4 +1,4 @@
-"""Check the lock files: they pin every package with its digests, match pyproject.toml, and name no package index."""
+"""Check that the lock files pin every package with digests, match pyproject.toml, and don't name a package index."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ OLDEST_MACOS = "13.0"
 
 
 def locked(flavour: str) -> dict[str, list[str]]:
-    """Return the digests of each package. The key is the package with its version and conditions."""
+    """Return each package's digests, keyed by its name, version and environment markers."""
     text = (ROOT / "scripts" / "locks" / f"{flavour}.txt").read_text(encoding="utf-8")
     entries = re.findall(r"^([\w.-]+==.*?)(?: \\)?\n((?:    --hash=.*\n)*)", text, re.MULTILINE)
     return {name: re.findall(r"sha256:([0-9a-f]{64})", digests) for name, digests in entries}
@@ -52,7 +52,7 @@ def test_a_package_is_the_same_in_every_flavour() -> None:
 @pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14", "3.15"])
 @pytest.mark.parametrize("flavour", FLAVOURS)
 def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str) -> None:
-    """pip installs only what the lock file names, so nothing may be missing.
+    """pip installs only what the lock file lists, so the list must be complete.
 
     `pip check` ignores the requirements of extras.
     """
@@ -81,7 +81,10 @@ def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str
 @pytest.mark.parametrize("python", ["3.11", "3.15"])
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_every_package_has_a_wheel_for_every_system(system: str, python: str, tmp_path: Path) -> None:
-    """Without a wheel, pip needs a compiler. The largest lock contains the others. This asks the package index."""
+    """Without a wheel, pip needs a compiler.
+
+    Only the largest lock file is checked, because it includes the others. This test queries the package index.
+    """
     command = [Path(sys.executable).with_name("uv"), "pip", "install", "--dry-run", "--quiet", "--target", tmp_path]
     command += ["--no-deps", "--only-binary", ":all:", "--python-platform", system, "--python-version", python]
     command += ["--requirement", ROOT / "scripts" / "locks" / "dev.txt"]

@@ -36,7 +36,8 @@ if TYPE_CHECKING:
 
 ALL = sorted({(page, line) for page, text in PAGES.items() for line in command_lines(text)})
 
-# Other modules of scripts/ are only imported. run.py has no parser, because it passes its arguments to `cloudgrpc`.
+# The other modules in scripts/ are only imported. run.py has no parser, because it forwards its arguments to
+# `cloudgrpc`.
 SCRIPTS = [
     f"scripts/{path.name}"
     for path in sorted((ROOT / "scripts").glob("*.py"))
@@ -45,7 +46,7 @@ SCRIPTS = [
 
 
 def parse_program(words: Sequence[str], home: Path) -> None:
-    """Read a command with the role's parser, and then with the parser of its subcommand."""
+    """Parse a command with the role's parser, and then with the subcommand's parser."""
     args = cli.parsed(words)
     behind = list(getattr(args, "words", None) or [])
     if args.module == cli.SANDBOX:
@@ -67,7 +68,7 @@ def parse_program(words: Sequence[str], home: Path) -> None:
 
 
 def parser_of(script: str) -> argparse.ArgumentParser:
-    """Return the parser of a script without running the script."""
+    """Return a script's argument parser without running the script."""
     if script == "scripts/bench.py":
         return bench.main.build_parser()
     return runpy.run_path(str(ROOT / script))["build_parser"]()
@@ -75,7 +76,7 @@ def parser_of(script: str) -> argparse.ArgumentParser:
 
 def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> None:
     if script == "scripts/bench.py":
-        # This also checks the rules between options.
+        # This also validates combinations of options.
         bench.main.arguments(list(words))
     elif script == "scripts/test.py":
         _, for_pytest = parser_of(script).parse_known_args(words)
@@ -88,7 +89,7 @@ def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> No
 
 @pytest.fixture
 def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLine], str]:
-    """Return a function that returns why the real parser refuses a command line, or "" if it accepts it."""
+    """Return a function that gives the real parser's error for a command line, or "" if the line is valid."""
 
     def refusal(line: CommandLine) -> str:
         reason = ""
@@ -99,12 +100,12 @@ def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLin
                 else:
                     parse_script(line.program, line.words, pytestconfig)
         except SystemExit as end:
-            # After --help, the exit code is 0.
+            # --help exits with code 0.
             reason = printed.getvalue() if end.code else ""
         except CloudError as error:
             reason = str(error)
 
-        # A parser stops at missing arguments, before it has looked for unknown ones.
+        # The parser fails on missing arguments before it checks for unknown ones.
         if line.may_lack_arguments and "required" in reason and line.program == PROGRAM:
             return unknown_word(list(line.words))
         return reason
@@ -142,7 +143,7 @@ def test_a_wrong_command_is_found_wherever_a_page_has_it(page: str, refusal: Cal
 
 
 def test_the_pages_show_commands_of_every_part() -> None:
-    """Check that the search for commands really finds them."""
+    """Guard against the command search silently finding nothing."""
     roles = {"demo-cluster", "gateway", "node", "shell", "pay", "admin", "certs", "secrets", "setup", "upgrade"}
     assert {line.words[0] for _, line in ALL if line.program == PROGRAM and line.words} >= roles
     assert {line.program for _, line in ALL} >= {"scripts/bench.py", "scripts/build.py", "scripts/test.py"}
@@ -161,7 +162,7 @@ def command_tree() -> Word:
 
 
 def unknown_word(words: list[str]) -> str:
-    """Return the first subcommand or option that does not exist, or "" if all exist. Arguments may be missing."""
+    """Return the first unknown subcommand or option, or "" if there is none. Ignore missing arguments."""
     at, options = command_tree(), {"-", "--help"}
     for word in words:
         below = {each.name: each for each in at.words}
@@ -202,7 +203,7 @@ def test_documented_paths_exist() -> None:
 
 
 def test_headings_are_unique_within_a_page() -> None:
-    """A repeated heading gets a numbered anchor, so a link to it would open the first one."""
+    """A duplicate heading gets a numbered anchor, so a link meant for it would go to the first heading instead."""
     repeated = []
     for page, text in PAGES.items():
         # Each release in the changelog repeats the same headings.
@@ -244,15 +245,18 @@ def test_the_figures_in_the_readme_are_those_of_the_page_on_performance() -> Non
 
 @pytest.mark.parametrize("page", [page for page in PAGES if page.startswith("docs/using/")])
 def test_a_page_for_customers_does_not_speak_of_the_parts_of_a_cluster(page: str) -> None:
-    """Customers know a drive and its server. Commands, their output and the targets of links may name more."""
+    """Customers only know about their drive and its server.
+
+    Commands, command output and link targets may still use the internal terms.
+    """
     sentences = re.sub(r"`[^`]*`|\]\([^)]*\)|^ {4}.*", "", prose(PAGES[page]), flags=re.MULTILINE)
     assert re.findall(r"(?i)\b(?:node|gateway|chunk|cluster)s?\b", sentences) == []
 
 
 def quotes() -> Iterator[tuple[str, str]]:
-    """Yield the messages that a page quotes, with the page.
+    """Yield a (page, message) pair for each message that the manual quotes.
 
-    They are in table columns named "message" and in example sessions.
+    Quotes come from example sessions and from table columns named "message".
     """
     for page, text in PAGES.items():
         for table in re.findall(r"^\| message \|.*\n((?:\|.*\n)+)", text, flags=re.MULTILINE):
@@ -279,8 +283,8 @@ def spoken() -> list[str]:
 
 @pytest.mark.parametrize(("page", "quote"), list(quotes()))
 def test_a_quoted_message_is_the_programs(page: str, quote: str) -> None:
-    """Compare only the parts between names, sizes and other values."""
-    if quote == "cloudgrpc: command not found":  # a message of the system's shell
+    """Compare only the fixed text between names, sizes and other values."""
+    if quote == "cloudgrpc: command not found":  # printed by the system shell
         return
     pieces = [piece.strip(" .") for piece in FACT.split(quote) if len(piece.strip(" .")) > 3]
     missing = [piece for piece in pieces if not any(piece in literal for literal in spoken())]
@@ -291,7 +295,7 @@ def test_a_quoted_message_is_the_programs(page: str, quote: str) -> None:
 
 
 def test_the_pages_quote_messages() -> None:
-    """Check that the search for quoted messages really finds them."""
+    """Guard against the search for quoted messages silently finding nothing."""
     assert len(list(quotes())) >= 10
 
 
@@ -299,7 +303,7 @@ def test_the_pages_quote_messages() -> None:
     "page", ["docs/developing/architecture.md", "docs/CONTRIBUTING.md", "docs/developing/tuning.md"]
 )
 def test_every_module_that_a_page_names_exists(page: str) -> None:
-    """The page may name a module by its path in the package or in the repository."""
+    """A module's path may be relative to the package or to the repository root."""
     named = {span for span in spans(PAGES[page]) if re.fullmatch(r"(?:\w+/)*(?:\w+/|\w+\.py)", span)}
     assert named
     assert [

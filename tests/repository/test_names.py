@@ -1,4 +1,4 @@
-"""Check that the Python names things with the words of its field, instead of private metaphors."""
+"""Check that Python names use standard terms instead of private metaphors."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ INSTEAD = {
 }
 AVOIDED = re.compile(f"({'|'.join(INSTEAD)})(e?s)?")
 RELEASED = {"PapersExpired", "PapersRefused", "least_health"}  # two errors and a setting
-RELEASED_IN = {"errors": {"most"}}  # a key in the JSON of errors
+RELEASED_IN = {"errors": {"most"}}  # a JSON key in errors
 
 
 def defined_names(path: Path) -> Iterator[str]:
-    """Yield the names that a module chooses, including its own. A test's name is a sentence, and is left out."""
+    """Yield the module's name and the names it defines. Skip test names, which are sentences."""
     yield path.stem
     for node in ast.walk(ast.parse(path.read_bytes())):
         match node:

@@ -1,4 +1,4 @@
-"""Check that the processes, folders and shared memory of a test run are removed, however the run ends."""
+"""Check that a test run's processes, folders and shared memory are cleaned up, no matter how the run ends."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-# A test run that starts a process in its own session, which ignores SIGHUP, SIGINT and SIGTERM. It prints the process
-# ID and the name of a folder.
+# A test run that starts a child process in a new session. The child ignores SIGHUP, SIGINT and SIGTERM. The run prints
+# the child's process ID and the path of a folder.
 RUN = """
 import subprocess, sys, time
 from pathlib import Path
@@ -57,7 +57,7 @@ def test_after_it(make_cluster, tmp_path):
 
 
 class Run:
-    """A test run in a separate process, with the process and the folder that it created."""
+    """A test run in a separate process, along with the child process and folder that it created."""
 
     def __init__(self) -> None:
         self.process = subprocess.Popen(
@@ -149,9 +149,9 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
 
 
 def shared_memory_of(process: psutil.Process) -> list[Path]:
-    """Return the files of a process in shared memory, which remain if the process is killed.
+    """Return a process's shared memory files, which are left behind if it's killed.
 
-    This works only on Linux.
+    This only works on Linux.
     """
     if not psutil.LINUX:
         return []

@@ -1,4 +1,6 @@
-"""What a test leaves behind on a shared cluster is noticed, and forked processes behave as started ones do."""
+"""Check that state left on a shared cluster by a test is detected, and that forked processes behave like
+spawned ones.
+"""
 
 import signal
 from datetime import timedelta
@@ -21,7 +23,7 @@ def test_shared_cluster_reports_a_wrong_clock_and_read_only_mode(make_cluster):
     cluster.set_wrong_clock(timedelta(days=1))
     assert shared.end_test() == ["a wrong clock", "a read-only drive"]
 
-    # The next test is not to blame.
+    # The next test isn't blamed for the same problems.
     assert shared.end_test() == []
 
 

@@ -1,4 +1,4 @@
-"""Check which tests each tier chooses, and what happens when a test lacks a program."""
+"""Check which tests each tier selects, and what happens when a test needs a program that isn't installed."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ RELEASE = {"slow", "sample[2]", "executable", "wine"}
 
 
 def collect(folder, words):
-    """Return the names of the folder's tests that these arguments of pytest choose, in the order of the run."""
+    """Return the names of the tests in `folder` that these pytest arguments select, in run order."""
     command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
     ran = subprocess.run(

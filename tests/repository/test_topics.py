@@ -1,4 +1,4 @@
-"""Each topic has its story, and `scripts/test.py --changed` finds the topics that a change touches."""
+"""Check that each topic has a scenario, and that `scripts/test.py --changed` finds the topics affected by a change."""
 
 import shutil
 import subprocess
@@ -22,7 +22,7 @@ WITHOUT_STORY = {
 
 
 def in_scripts(checkout, expression):
-    """Return the text of an expression that uses scripts/topics.py of a checkout."""
+    """Evaluate an expression with a checkout's scripts/topics.py, and return the printed items."""
     command = [sys.executable, "-c", f"import topics; print(*{expression})"]
     return subprocess.check_output(command, env={"PYTHONPATH": str(checkout / "scripts")}, text=True).split()
 

@@ -25,7 +25,7 @@ from cloudgrpc.meta.prepared import insert_row, update_row
 from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.sharing.sharing import Terms
 """
-# A correct line, the part of it that is replaced, the mistake, and mypy's code for it.
+# Each case has a correct line, the part to replace, the incorrect replacement, and the expected mypy error code.
 CASES = [
     ('tree._reach(entry_id="a", email="b", moment=1)', "email=", "mail=", "call-arg"),
     ('tree._reach(entry_id="a", email="b", moment=1)', "=1", '="1"', "arg-type"),

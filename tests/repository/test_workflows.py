@@ -1,4 +1,4 @@
-"""Check the workflows for GitHub: they are valid, may only read, and leave all work to the project's own scripts."""
+"""Check that the GitHub workflows are valid, have read-only permissions, and only run the project's own scripts."""
 
 from __future__ import annotations
 

@@ -40,13 +40,13 @@ def test_a_heic_photo_has_the_same_pixels_without_x265(copy: Path) -> None:
 
 
 def test_the_stub_does_not_hide_the_cpp_runtime_of_libde265(copy: Path) -> None:
-    """A function that must throw on an overflow would otherwise return."""
+    """Otherwise a function that should throw on overflow would return instead."""
     assert b"__throw_" not in replace_x265(copy).read_bytes()
 
 
 def test_the_build_stops_if_libheif_imports_more_from_x265(copy: Path) -> None:
     (libheif,) = copy.rglob("libheif*")
-    # x265 has both functions, and their names have the same length.
+    # x265 exports both functions, and their names are the same length.
     later_libheif = re.sub(rb"x265_api_get_\d{3}\0", b"x265_param_alloc\0", libheif.read_bytes())
     libheif.write_bytes(later_libheif)
     with pytest.raises(SystemExit, match="libheif now imports x265_param_alloc from x265"):

@@ -1,4 +1,6 @@
-"""A gateway goes by its own change at once, even if a read from before the change ends after it."""
+"""Check that a gateway sees its own change immediately, even if a read that started before the change finishes
+later.
+"""
 
 from __future__ import annotations
 
@@ -23,11 +25,11 @@ BOSS = Operator("boss", Role.OWN)
 
 @contextmanager
 def overtaken(database, reading):
-    """Let the database answer `reading` before the block, and deliver that answer only after it."""
+    """Run the query in `reading` before the block, but don't deliver its result until after the block."""
     loop = asyncio.new_event_loop()
     try:
         task = loop.create_task(reading)
-        for _ in range(2):  # enough turns to send a query, and too few to take its answer
+        for _ in range(2):  # enough iterations to send the query, but not to receive its result
             loop.call_soon(loop.stop)
             loop.run_forever()
         wait_until(lambda: not any(lane.waiting or lane.busy for lane in database.database.lanes.values()))

@@ -1,4 +1,4 @@
-"""A caller that leaves is no failure of the server, so it puts no traceback into the log."""
+"""Check that a client disconnect isn't treated as a server error, and doesn't log a traceback."""
 
 import asyncio
 import contextlib
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.quick
 
 @contextlib.asynccontextmanager
 async def serving(answer):
-    """Yield a function that starts a call, which `answer` serves."""
+    """Start a server, and yield a function that makes a call handled by `answer`."""
     server = grpc.aio.server(interceptors=[ErrorsToStatuses()])
     handlers = {"Ask": grpc.unary_stream_rpc_method_handler(answer)}
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("Test", handlers)])
@@ -35,7 +35,7 @@ async def until_cancelled(context, has_written):
 
 
 async def abandon(call, has_written):
-    """Cancel a call after its first answer. That answer can arrive before the server's write has returned."""
+    """Cancel a call after its first response, which can arrive before the server's write returns."""
     await call.read()
     await has_written.wait()
     call.cancel()
@@ -70,7 +70,7 @@ def test_an_answer_that_cannot_be_sent_logs_nothing(caplog):
         failed = asyncio.get_running_loop().create_future()
 
         async def answer(_request, context):
-            if failed.done():  # the second call, of which gRPC knows no end
+            if failed.done():  # the second call, which gRPC still considers active
                 raise failed.result()
             await until_cancelled(context, has_written)
             try:

@@ -1,4 +1,6 @@
-"""Jumps of the clock, on both engines: who notices them, what waits for a confirmation, and what is corrected."""
+"""Test clock jumps on both database engines: how they're detected, what waits for confirmation, and what's
+corrected.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +97,7 @@ def machine(settings: config.Database, tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setenv("PGOPTIONS", "-c search_path=public,pg_catalog")
     with opened(settings, tmp_path) as meta:
         machine = Machine(meta)
-        # A statement that is prepared before the false clock exists would keep the true one.
+        # A statement prepared before the fake clock is installed would keep using the real clock.
         machine.set(0)
         monkeypatch.setattr(time, "time_ns", lambda: REAL_NS() + machine.ahead_us * 1000)
         meta.run(schema.migrate)
@@ -122,7 +124,7 @@ EVERYTHING = {"trash.ended", "account.removed", "session.expired", "share.ended"
 
 
 def expire(meta: Meta) -> set[str]:
-    """Run everything that deletes by age, and return what found something."""
+    """Run every task that deletes expired data, and return the kinds of data that were found."""
     asyncio.run(Trash(meta.database, config.Drive()).end_old())
     asyncio.run(OwnAccount(meta.database, 30 * 86400).tidy())
     asyncio.run(Sharing(meta.database).end_expired())
@@ -169,7 +171,7 @@ def test_a_clock_that_was_behind_shortens_no_lifetime(machine: Machine) -> None:
     machine.meta.sql("DELETE FROM session")
     store_what_expires(machine.meta)
     assert machine.jump(0)
-    assert expire(machine.meta) == {"share.ended"}  # whose end its owner chose
+    assert expire(machine.meta) == {"share.ended"}  # the share's owner chose its expiry time
 
 
 def test_moments_from_the_future_hold_nothing_back_even_without_a_confirmation(machine: Machine) -> None:
@@ -202,7 +204,7 @@ def test_payments_complete_whichever_way_the_clock_jumped(machine: Machine) -> N
         shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000012", ""))  # stays pending
         machine.jump(35)
         shop.run(shop.settling.look_due())
-        shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # unclear
+        shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # outcome is unclear
         machine.jump(0)
         for transaction in campay.sandbox.transactions.values():
             transaction.status = "SUCCESSFUL"

@@ -1,4 +1,4 @@
-"""The time by which data may be deleted, after a jump of the clock."""
+"""Test the time that decides whether data may be deleted after a clock jump."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from cloudgrpc.meta.clock.models import Clock
 
 pytestmark = pytest.mark.quick
 
-# The last check is so long ago that the present time is a jump which no gateway has noticed.
+# The last check was so long ago that the current time looks like a jump that no gateway has detected yet.
 CHECKED_AT = 1000
 
 

@@ -1,4 +1,4 @@
-"""Test `cloudgrpc demo-cluster`: its output, the restart of failed processes, and that none remains at the end."""
+"""Test `cloudgrpc demo-cluster`: its output, restarting failed processes, and leaving no processes behind."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ CHILDREN = NODES + 2  # nodes, gateway and sandbox
 
 
 class Demo:
-    """A run of demo-cluster. `close` ends every process that it started."""
+    """A running demo-cluster. `close` stops every process that it started."""
 
     def __init__(self, folder: Path, port: int, node_port: int, nodes: int = NODES, web_port: int = 0) -> None:
         self.folder, self.data, self.port, self.node_port = folder, folder / "data", port, node_port
@@ -82,12 +82,12 @@ class Demo:
         return psutil.Process(self.process.pid).children(recursive=True)
 
     def child(self, name: str) -> psutil.Process:
-        """Wait for the child process with this name, and return it. A new process has no command line for a moment."""
+        """Wait for the named child process and return it. A new process briefly has no command line."""
         words = {"gateway": ["gateway"], "node1": ["node", "node1"], "node2": ["node", "node2"]}[name]
         found: list[psutil.Process] = []
 
         def is_there() -> bool:
-            with suppress(psutil.NoSuchProcess):  # the process has ended meanwhile
+            with suppress(psutil.NoSuchProcess):  # the process may have exited in the meantime
                 found[:] = [child for child in self.children() if child.cmdline()[3 : 3 + len(words)] == words]
             return bool(found)
 
@@ -95,11 +95,11 @@ class Demo:
         return found[0]
 
     def left_over(self) -> list[psutil.Process]:
-        """Return all children seen by `remember` that still run."""
+        """Return the children recorded by `remember` that are still running."""
         return [child for child in self._seen if child.is_running() and child.status() != psutil.STATUS_ZOMBIE]
 
     def remember(self) -> None:
-        """Record the current children, so that `left_over` can check later whether they ended."""
+        """Record the current children, so that `left_over` can later check whether they've exited."""
         self._seen |= set(self.children())
 
     def shell(self, *words: str) -> subprocess.CompletedProcess[str]:
@@ -134,7 +134,7 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
     demo = Demo(tmp_path_factory.mktemp("demo"), free_port(), free_ports(NODES), web_port=Web().port)
     try:
         with ExitStack() as taken:
-            with suppress(OSError):  # another program may have the port already
+            with suppress(OSError):  # another program may already be using the port
                 taken.enter_context(closing(socket.create_server((HOST, Web().port))))
             demo.start()
         yield demo
@@ -144,7 +144,7 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
 
 @pytest.fixture(scope="module")
 def alice(demo: Demo) -> str:
-    """Sign alice up, upload kept.txt to her drive, and return the sign-in code that she used."""
+    """Sign Alice up, upload kept.txt to her drive, and return the sign-in code that she used."""
     person = start_shell(demo, "enroll", "alice@example.com", "Alice")
     wait(lambda: "OTP code for alice@example.com: " in demo.screen, "the code", demo)
     code = demo.screen.partition("OTP code for alice@example.com: ")[2][:6]
@@ -285,7 +285,7 @@ def test_with_tls_its_nodes_join_and_one_that_was_removed_joins_anew_once_its_fo
         demo.stop()
         assert not list((demo.data / "certs").glob("*.code"))
         shutil.rmtree(demo.data / "node_storage_node1")
-        demo.start()  # with certificates in the folder, it uses TLS without any option
+        demo.start()  # TLS is enabled automatically when the folder contains certificates
         assert demo.screen.count("with TLS") == 2
         assert certificates(demo) == ["revoked", "good"]
     finally:
@@ -293,7 +293,7 @@ def test_with_tls_its_nodes_join_and_one_that_was_removed_joins_anew_once_its_fo
 
 
 def certificates(demo: Demo) -> list[str]:
-    """Return the state of each certificate: "good", "revoked" or "over" for expired."""
+    """Return each certificate's state: "good", "revoked" or "over" (expired)."""
     told = demo.run("certs", "--data-dir", str(demo.data), "list", "--all", "--json")
     assert told.returncode == Exit.OK, told.stderr
     found = json.loads(told.stdout)["certificates"]

@@ -1,4 +1,4 @@
-"""Kill gateways, nodes and the primary database under load. All that was acknowledged must be there, once."""
+"""Kill gateways, nodes and the primary database under load. Every acknowledged write must be stored exactly once."""
 
 from __future__ import annotations
 
@@ -35,12 +35,15 @@ pytestmark = pytest.mark.slow
 LAUNCHER = FAULTS / "failover_launcher.py"
 NODES = ("node1", "node2", "node3", "node4")
 STARTER_BYTES = 250 << 20
-START_S = 90  # on a busy machine
+START_S = 90  # allows for a busy machine
 FAULT_EVERY_S = 5
 
 
 class Site:
-    """Two gateways with default intervals, four nodes, a primary and a standby. The second gateway uses poolers."""
+    """Two gateways with default intervals, four nodes, and a primary and standby database.
+
+    The second gateway connects through connection poolers.
+    """
 
     def __init__(self, make_cluster: Callable[..., Cluster], primary: Postgres, folder: Path, stack: ExitStack) -> None:
         self.primary = primary
@@ -71,14 +74,17 @@ class Site:
         self._start_gateway(second)
 
     def start_nodes(self, s3: S3Server) -> None:
-        """Start the nodes, the last one on the object store."""
+        """Start the nodes. The last node uses the object store."""
         for node_id in NODES:
             how = s3.node_arguments(s3.new_url()) if node_id == NODES[-1] else {"more_words": []}
             how["more_words"] += ["--gateway", ",".join(self.addresses)]
             self.first.start_node(node_id, **how)
 
     def faults(self, rng: random.Random) -> Iterator[Callable[[Callable[[], None]], None]]:
-        """Yield functions that kill something, call their argument, and mend it. Each four have every kind."""
+        """Yield functions that kill a component, call the given callback, and then restore the component.
+
+        Each group of four includes every kind of fault.
+        """
         for node_id in itertools.cycle(reversed(NODES)):
             gateways = [partial(self._kill_gateway, gateway) for gateway in self.gateways]
             yield from rng.sample([self._kill_primary, partial(self._kill_node, node_id), *gateways], 4)
@@ -181,7 +187,7 @@ def run_with_faults(site: Site, users: list[BusyUser], rng: random.Random, secon
 
 
 def check_totals(cluster: Cluster, seconds: float) -> None:
-    """Check that one pass of the audit makes its totals, which it only ever added to, equal a count of all rows."""
+    """Check that one audit pass makes the incrementally updated totals match a full scan."""
     kept = "SELECT holders, chunks, size_bytes FROM total_tally WHERE chunks <> 0"
     scanned = """SELECT holders, COUNT(*), SUM(length) FROM (
         SELECT length, (SELECT COALESCE(STRING_AGG(node_id, ',' ORDER BY node_id), '') FROM copy
@@ -202,7 +208,7 @@ def check_totals(cluster: Cluster, seconds: float) -> None:
 
 
 def check_payments(site: Site, users: list[BusyUser]) -> None:
-    """Check that all money that Campay collected has bought storage once, and that the books are right."""
+    """Check that each payment Campay collected added storage exactly once, and that the accounting is correct."""
     cluster = site.first
     execute(cluster, "UPDATE payment SET look_at = 1 WHERE state = 'processing'")
     completed = "SELECT account_id FROM payment WHERE state = 'completed'"
@@ -211,7 +217,7 @@ def check_payments(site: Site, users: list[BusyUser]) -> None:
     for busy in users:
         is_own = f"account_id = '{busy.user.user_id}'"
         stored = [one for (one,) in cluster.rows(f"SELECT payment_id FROM payment WHERE {is_own} ORDER BY created_at")]
-        assert busy.payments in (stored, stored[:-1])  # the last answer may have been lost
+        assert busy.payments in (stored, stored[:-1])  # the last response may have been lost
         bought = len(cluster.rows(f"{completed} AND {is_own}")) * STARTER_BYTES
         assert cluster.rows(f"SELECT quota_bytes FROM account WHERE {is_own}") == [(busy.first_quota + bought,)]
     for email, used, reserved, *recounted in cluster.rows(RECOUNT):

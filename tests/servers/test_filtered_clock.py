@@ -1,4 +1,4 @@
-"""Test that the kernel's clock is read under a filter of system calls, unless the filter would kill the process."""
+"""Test that the kernel clock is read under a system call filter, unless the filter would kill the process."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 
 pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", reason="needs seccomp")]
 
-# The numbers of adjtimex and clock_adjtime.
+# The system call numbers of adjtimex and clock_adjtime.
 CALLS = {"x86_64": (159, 305), "aarch64": (171, 266)}
 ALLOW, REFUSE, KILL = 0x7FFF0000, 0x00050001, 0x80000000
 FILTERED = """

@@ -1,4 +1,4 @@
-"""An idle drive with the production defaults spares its disks, and still reacts as promptly as a busy one."""
+"""Check that an idle cluster with production defaults rarely uses its disks, but reacts as quickly as a busy one."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ STEP_S = 480
 
 
 def pass_rounds(cluster: Cluster, count: int) -> None:
-    """Move the clock by rounds, and wait for the heartbeats of each. Unlike `pass_heartbeat`, this causes no write."""
+    """Advance the clock by `count` maintenance intervals, and wait for the heartbeats after each.
+
+    Unlike `pass_heartbeat`, this doesn't cause a write.
+    """
 
     def heard() -> dict[str, str]:
         nodes = cluster.admin.ListAllNodes(pb.ListNodesRequest(admin_key=admin_key(cluster)), timeout=CALL_S).nodes
@@ -86,7 +89,7 @@ def test_idle_disks_are_read_in_one_window_a_day_and_after_a_night_off(make_prod
         for _ in range(6):
             idle_drive.live(cluster, STEP_S)
         watch.touched()
-        # This scrub is far behind its schedule, and waits all the same.
+        # This scrub is far behind schedule, but it still has to wait.
         cluster.change("UPDATE node SET scrub_began_at = 1, scrub_after = '', scrubbed_at = NULL")
         inventory_at = stored("inventory_at")
         for step in range(21 * 3600 // STEP_S):
@@ -119,7 +122,7 @@ def test_a_resting_leader_sends_the_mail_of_another_gateway_behind_a_pooler(
         with closing(Cluster(tmp_path / "other", nodes=0, database=database, production=True)) as other:
             shutil.copytree(leader.data / "secrets", other.data / "secrets")
             other.start()
-            # These checks find nothing, so the tasks begin a rest of a minute, which is longer than the test waits.
+            # These runs find no work, so the tasks sleep for a minute, which is longer than the test waits.
             for _ in range(4):
                 leader.run_round("backups", "change log", *["activity"] * 16)
                 pass_rounds(leader, 1)

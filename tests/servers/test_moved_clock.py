@@ -1,4 +1,4 @@
-"""Tests do not depend on chance: they move the program's time, which nobody else can, and their draws are seeded."""
+"""Check that tests are deterministic: they use seeded random data, and only they can move the program's clock."""
 
 from __future__ import annotations
 

@@ -1,4 +1,6 @@
-"""An overloaded gateway says so, serves sign-in and payment first, and its own clients wait."""
+"""Check that an overloaded gateway reports the overload and prioritises sign-in and payments, and that our clients
+wait.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +59,7 @@ def test_a_crowd_begins_a_few_calls_in_each_round_and_a_flood_delays_no_other_ad
         calls = asyncio.gather(*map(call, ["flood"] * 900 + ["neighbour"]))
         while not calls.done():
             before = len(begun)
-            await asyncio.sleep(0)  # as a sign-in waits between two of its steps
+            await asyncio.sleep(0)  # like a sign-in waiting between two steps
             assert len(begun) - before <= CALLS_PER_ROUND
         await calls
 
@@ -165,7 +167,8 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
             database.execute("BEGIN IMMEDIATE")
             after_waits(lambda: sum(change.done() for change in changes) >= WARNING_REFUSALS)
             with closing(HTTPConnection(HOST, dav.port, timeout=CALL_S)) as line:
-                # Sent before the clock moves again, because the gateway closes a connection whose request is late.
+                # Send this before the clock moves again, because the gateway closes a connection if the request is
+                # late.
                 line.request("PROPFIND", dav.root, headers={"Depth": "0", "Authorization": f"Basic {login}"})
                 poll = thread.submit(line.getresponse)
                 after_waits(poll.done)

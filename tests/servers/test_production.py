@@ -1,4 +1,4 @@
-"""Test the files of scripts/deploy, and `doctor --production` with a drive behind their proxy."""
+"""Test the files in scripts/deploy, and run `doctor --production` on a cluster behind the proxy that they configure."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ DEPLOY = ROOT / "scripts" / "deploy"
 
 @pytest.fixture(scope="module")
 def site(real_disk):
-    """A cluster with certificates behind nginx. `url`: its public address; `roots`: whom its clients trust."""
+    """A TLS cluster behind nginx. `url` is its public URL, and `roots` has the certificates that clients trust."""
     folder, port, web, http = real_disk, free_port(), free_port(), free_port()
     nginx = [installed("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
     settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
     cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)
-    cluster.settings["node_direct"] = False  # all bytes must pass the proxy
+    cluster.settings["node_direct"] = False  # all data must go through the proxy
     shown = Certificate.make(folder)
     cluster.url, cluster.roots = cluster.settings["web_public_url"], str(folder / "roots.pem")
     Path(cluster.roots).write_bytes(shown.file.read_bytes() + cluster.ca.read_bytes())
@@ -69,7 +69,10 @@ def site(real_disk):
 
 @pytest.fixture
 def run(tmp_path, monkeypatch, capsys):
-    """Return a function that runs a command, for `site` or for an empty folder, and returns exit code and output."""
+    """Return a function that runs a command and returns its exit code and output.
+
+    The command runs against `site` if one is given, or in an empty folder otherwise.
+    """
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
 
@@ -183,7 +186,7 @@ def test_spare_space_is_judged_without_all_disks_of_the_largest_machine():
 
 
 def home_nodes(**sizes):
-    """Return nodes of these capacities. Those whose names begin with the same letter share a machine."""
+    """Return nodes with the given capacities. Nodes whose names start with the same letter share a machine."""
     return [pb.NodeInfo(node_id=name, failure_zone=name[0], storage_capacity=size) for name, size in sizes.items()]
 
 

@@ -1,4 +1,4 @@
-"""The whole cluster is restarted, with the production defaults."""
+"""Restart a whole cluster that uses the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Clients and nodes that know several gateways, and a gateway that starts before its database."""
+"""Test clients and nodes configured with several gateways, and a gateway that starts before its database."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
     events.initial_metadata()
     here, there = WebClient(first), WebClient(second)
     here.session.headers["Origin"] = there.session.headers["Origin"] = PUBLIC_URL
-    there.cluster = first  # which sends and verifies the code
+    there.cluster = first  # the first gateway sends and verifies the code
     there.sign_in("page@example.org")
     here.session.headers["Cookie"] = "; ".join(map("=".join, there.session.cookies.items()))
     assert here.call("AuthService/WhoAmI")["email"] == "page@example.org"
@@ -85,7 +85,7 @@ def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
 def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(
     pair: Pair, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that the line can hold the content
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that the test can stall the data on the gateway connection
     first, second = pair
     token, data = first.enroll("ben@example.org").token, os.urandom(24 << 20)
     with ThreadPoolExecutor() as threads, Line(second.port) as other:

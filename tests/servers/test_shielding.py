@@ -1,4 +1,4 @@
-"""Shielded work outlives its caller, and its failure then leaves nothing in the log."""
+"""Check that shielded work outlives its caller, and logs nothing if it then fails."""
 
 import asyncio
 import gc

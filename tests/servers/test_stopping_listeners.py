@@ -1,4 +1,4 @@
-"""A listener that stops leaves no connection open, and a busy one lets other tasks run."""
+"""Check that a listener leaves no connections open when it stops, and lets other tasks run when it's busy."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ async def direct_server(folder):
 @pytest.mark.parametrize("rounds", range(6))
 @pytest.mark.parametrize("listening", [http_listener, tunnel_port, direct_server])
 def test_a_connection_that_arrives_while_the_listener_stops_is_closed(listening, rounds, tmp_path):
-    """`rounds`: how often the event loop runs between the connection and the stop."""
+    """`rounds` is the number of event loop iterations between connecting and stopping."""
 
     async def connect_and_stop():
         with socket.socket() as client:

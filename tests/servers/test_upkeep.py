@@ -1,4 +1,4 @@
-"""The scheduler of background tasks: which gateway runs them, when they rest, and what wakes them."""
+"""Test the background task scheduler: which gateway runs the tasks, when they sleep, and what wakes them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ROUND_S = 5
 
 
 class Gateway:
-    """The scheduler of one gateway, with tasks that count how often they ran."""
+    """One gateway's scheduler, with tasks that count their runs."""
 
     def __init__(self, database: Meta, clock: MovedClock) -> None:
         self.runs: Counter[str] = Counter()
@@ -47,17 +47,17 @@ class Gateway:
         self.running = asyncio.create_task(self._upkeep.run())
 
     async def live(self, rounds: int) -> Counter[str]:
-        """Let rounds pass, and return how often each task ran in them."""
+        """Advance the clock by `rounds` intervals, and return how many times each task ran."""
         before = self.runs.copy()
         for _ in range(rounds):
             self._clock.advance(ROUND_S)
-            # The tasks that the first check wakes have run by the end of the second.
+            # Tasks woken by the first check will have run by the end of the second.
             await self._upkeep.run_round("activity")
             await self._upkeep.run_round("activity")
         return self.runs - before
 
     async def fall_asleep(self) -> None:
-        """Return when the drive is idle, and most of a rest lies ahead."""
+        """Wait until the cluster is idle and the tasks have most of their sleep still ahead."""
         await until(lambda: self.runs["led"])
         await self.live(10)
         assert not self._activity.is_active

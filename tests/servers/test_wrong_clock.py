@@ -1,4 +1,4 @@
-"""A cluster of real processes whose clock is 35 days ahead for a while."""
+"""Test a cluster of real processes whose clock is temporarily 35 days ahead."""
 
 from __future__ import annotations
 

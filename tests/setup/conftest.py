@@ -1,4 +1,4 @@
-"""Fixtures for the tests that run `setup` on machines: made of namespaces, or booted."""
+"""Fixtures for tests that run `setup` on machines, which are either simulated with namespaces or booted."""
 
 from __future__ import annotations
 

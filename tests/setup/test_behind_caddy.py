@@ -1,4 +1,4 @@
-"""Restart real gateways behind the site that `setup` writes for Caddy."""
+"""Restart real gateways behind Caddy, using the site configuration that `setup` generates."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 CALL_S = 90
-PHONES = 12  # so many addresses that each gateway gets some
+PHONES = 12  # enough IP addresses for each gateway to get some
 
 
 class FromAddress(HTTPAdapter):
@@ -49,7 +49,7 @@ def phone(proxy, auth, number=1):
 
 
 def inner(cluster, number, path):
-    """Return a gateway's answer on its [http] port, or None if it does not listen."""
+    """Return the response from a gateway's [http] port, or None if it isn't listening."""
     with requests.Session() as session:
         session.trust_env = False
         try:
@@ -78,7 +78,7 @@ def two_gateways(folder, database):
 
 
 def add_home_node(cluster):
-    """Add a node that gateways reach only through its tunnels."""
+    """Add a node that the gateways can only reach through its tunnels."""
     cluster.start_node("home", node_address=f"127.0.0.1:{free_port()}")
 
 
@@ -93,7 +93,7 @@ def test_two_gateways_that_restart_in_turn_fail_no_request(tmp_path, postgres_da
         def slowly():
             for piece in (b"begun, ", b"and ended"):
                 yield piece
-                done.wait(2.5)  # so a request runs whenever a gateway stops
+                done.wait(2.5)  # so that a request is in progress whenever a gateway stops
 
         def save_and_read(number):
             with phone(proxy, auth, number) as session:
@@ -131,7 +131,7 @@ def test_a_further_gateway_that_cannot_reach_a_node_gets_no_requests_and_doctor_
     with closing(two_gateways(tmp_path, postgres_database)) as cluster:
         add_home_node(cluster.start())
         cluster.wait(lambda: inner(cluster, 1, "/in-service"), CALL_S)
-        cluster.pause("home")  # it opens no tunnel, as behind a closed port
+        cluster.pause("home")  # it can't open a tunnel, as if the port were closed
         start_second(cluster)
         assert inner(cluster, 2, "/in-service").status_code == 503
         checks = json.loads(cluster.run("doctor", "--json", "--data-dir", str(cluster.data)).stdout)["checks"]
@@ -153,7 +153,7 @@ def test_caddy_holds_an_upload_while_the_only_gateway_restarts_and_later_answers
         assert refused.elapsed.total_seconds() > 5
 
         def save():
-            """Ask again only if Caddy has held the request, as it does on a machine that starts a gateway slowly."""
+            """Retry only if Caddy held the request first, which happens when the gateway is slow to start."""
             while (answer := session.put(f"{proxy.url}/dav/photo", data=b"photo", timeout=CALL_S)).status_code == 503:
                 assert answer.elapsed.total_seconds() > 5
             return answer
@@ -187,7 +187,7 @@ def admin_through(proxy):
 def test_followers_of_events_that_have_left_free_their_places(served):
     cluster, proxy = served
     past = cluster.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0))
-    first = next(past)  # of a type that comes only once, because any further event would reveal who has left
+    first = next(past)  # this event type occurs only once; another event would reveal which clients have disconnected
     past.cancel()
     request = pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0, types=[first.event_type])
     with admin_through(proxy) as admin:
@@ -215,7 +215,7 @@ def test_nothing_is_compressed_and_unpacked_again_for_a_client_that_takes_no_gzi
     with secured(proxy) as line, line.makefile("rb") as reader:
         line.sendall(f"GET /static/worker.js HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n".encode())
         head, _, body = reader.read().partition(b"\r\n\r\n")
-    # Caddy does not know the length of an answer that it unpacks.
+    # Caddy wouldn't know the length of a response that it had decompressed.
     assert b"Content-Length: %d" % len(body) in head.split(b"\r\n")
     assert body == (cluster.checkout / "cloudgrpc/web/static/worker.js").read_bytes()
 

@@ -1,4 +1,4 @@
-"""Upgrade and move drives on booted machines, where units are really confined and restarted, and disks lose power."""
+"""Upgrade and move servers on booted machines, with real systemd sandboxing, restarts and power cuts."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_a_power_cut_loses_only_what_was_not_synced(booted_world):
 
 
 def versions(drive):
-    """Return the versions of the gateway and of the nodes, which report none in 0.3.0."""
+    """Return the gateway's version and the nodes' versions. Nodes don't report a version in 0.3.0."""
     return [drive.status()["version"], *(node["version"] for node in drive.nodes().values() if "version" in node)]
 
 
@@ -39,7 +39,7 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
     server.sh("cloudgrpc setup node --yes --join - --capacity 1", drive.invite("node1"))
     server.sh("cloudgrpc setup node --yes --join - --capacity 1 --folder /mnt", drive.invite("node2"))
     drive.add_customer()
-    # A server has run for days before its upgrade, and so has written everything that `setup` left in memory.
+    # A real server runs for days before it's upgraded, so everything that `setup` wrote has been flushed to disk.
     server.sh("sync")
 
     with drive.uploading():
@@ -49,7 +49,7 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
         drive.wait(drive.put)
         assert versions(drive) == ["0.3.0"]
 
-        # An upgrade needs no mail server.
+        # Upgrading must work without a mail server.
         server.host.inside.sh("nft -f -", REFUSE_PORT.format(port=booted_world.mail.port))
         assert "previous settings" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
         assert server.sh("systemctl show -p OOMPolicy cloudgrpc-gateway") == "OOMPolicy=continue\n"
@@ -68,7 +68,7 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
 
 
 def check_both_gateways(drive):
-    """Assert that each gateway alone serves every file."""
+    """Check that each gateway can serve every file on its own."""
     for stopped in GATEWAYS:
         drive.wait(lambda: "all 2 gateways" in drive.server.sh("cloudgrpc doctor || true"))
         drive.server.sh(f"systemctl stop {stopped}")
@@ -89,7 +89,8 @@ def test_a_drive_on_postgresql_with_two_gateways_moves_with_every_file(booted_wo
     with drive.uploading():
         drive.wait(lambda: len(drive.stored) > 5)
         steps = old.sh("cloudgrpc move --yes")
-        # The proxy takes the gateways in turn, and neither may accept a file that the last backup lacks.
+        # The proxy alternates between the gateways. Neither may accept a file that would be missing from the final
+        # backup.
         assert not any(drive.put() for _ in range(4))
 
         new.sh("base64 -d > recovery.kit", old.sh(f"base64 {KIT}"))

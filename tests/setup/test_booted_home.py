@@ -1,4 +1,4 @@
-"""A family's first evening, on one booted machine with two disks, without a public name and without mail."""
+"""Test a family's first evening with a server: one booted machine with two disks, no public domain and no email."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ PAGE = f"http://{HOME_ADDRESS}"
 ROUTER_NAME = "family.example.net"
 FIRST_DISK, SECOND_DISK = "/mnt/first", "/mnt/second"
 MAX_QUESTIONS = 6
-# A node that answers slowly lowers the health a little.
+# A slow node lowers the health score slightly.
 MIN_HEALTH = 0.75
 
 
 class Home(Drive):
-    """A drive with the settings that `setup` chooses. Its customer calls it from the home network."""
+    """A server with the settings that `setup` chooses. The customer connects from the home network."""
 
     def __init__(self, world):
         self.world = world
@@ -39,7 +39,7 @@ class Home(Drive):
         return f"{PAGE}/dav/{name}"
 
     def wait_until_healthy(self, node_count, risk):
-        """`risk`: the smallest loss that the drive would not survive."""
+        """Wait until the cluster is healthy. `risk` is the smallest loss that it wouldn't survive."""
         wanted = {"state": "healthy", "nodes": {"total": node_count, "online": node_count}, "accepted_risk": risk}
 
         def is_healthy():
@@ -78,17 +78,20 @@ def boot_with_a_late_disk(home, photo):
 
 
 def add_a_box_at_a_relatives(home):
-    """Name the router, forward the ports that `setup` lists, and run the printed line on the box."""
+    """Set the router's hostname, forward the ports that `setup` lists, and run the printed command.
+
+    The command runs on the remote node.
+    """
     server, world = home.server, home.world
     closing_words = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_NAME} --yes")
     for port in re.search(r"TCP ports ([\d, ]+)\.", closing_words)[1].split(", "):
         server.host.forward_port(int(port), int(port))
     world.names[ROUTER_NAME] = server.host
     box = home.box()
-    # The archive stands for the one that she has downloaded, which `setup` offers to boxes.
+    # This archive stands in for the one that the admin downloaded, which `setup` offers to remote nodes.
     server.sh(f"mv {server.pack(__version__)} /opt/cloudgrpc/current/offered")
     assert "aunt is running" in box.sh(home.invite("aunt", "--line"))
-    # The relative pulls the plug at once, to put the box on its shelf.
+    # The relative immediately unplugs the machine to put it on a shelf.
     box.power_cut()
 
 
@@ -125,7 +128,7 @@ def test_a_phone_stores_a_photo_that_outlives_reboots_and_a_dead_disk(booted_wor
     home.wait(lambda: "local1" in str(home.status()["warnings"]))
     assert home.status()["chunks"]["lost"] == 0
 
-    # The box alone has everything. The restart empties the gateway's memory.
+    # The remote node has all the data by itself. Restarting the gateway clears anything cached in memory.
     server.break_disk(SECOND_DISK)
     server.sh("systemctl restart cloudgrpc-gateway")
     home.check_files()
@@ -140,7 +143,7 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     server.sh(f"cmp {FIRST_DISK}/README-LISEZMOI.txt {FIRST_DISK}/node_storage_*/README-LISEZMOI.txt")
     home.add_customer()
 
-    # A copy under sudo belongs to the person who has asked for it.
+    # An export run with sudo is owned by the user who ran it.
     server.sh("cloudgrpc export by-hand --yes")
     assert server.sh("find by-hand -name first -printf %u") == "marie"
 
@@ -153,7 +156,7 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     assert server.sh(record) != at_first
     assert not server.sh(f"find '{copy}/{EMAIL}' ! -user marie")
 
-    # Release 0.6.0 left the copy to root.
+    # In release 0.6.0, the export was owned by root.
     server.sh(f"chown -R root: '{copy}'; rm /etc/cloudgrpc/setup/nightly-export-owner; cloudgrpc setup --yes")
     assert not server.sh(f"find '{copy}' ! -user marie")
 

@@ -1,4 +1,4 @@
-"""Boxes get the program from their drive, and the drive upgrades them."""
+"""Test installing and upgrading the program on remote nodes from their server."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from support.servers.world import DOMAIN
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
 OFFERED, HOME = "/opt/cloudgrpc/current/offered", "/var/lib/cloudgrpc"
-PIP = "printf '[global]\\nno-index = true\\nno-compile = false\\n' > /etc/pip.conf"  # pip inverts the second
+PIP = "printf '[global]\\nno-index = true\\nno-compile = false\\n' > /etc/pip.conf"  # pip inverts no-compile
 QUICK = "--set cluster.heartbeat_s=1 --set cluster.offline_after_s=60"
 AS_A_NODE = "if sys.argv[1] == 'node': "
 
 
 def wheel(version):
-    """Pack the working tree. It finds its packages without an index."""
+    """Build a wheel from the working tree. The wheel finds its dependencies without a package index."""
     info = f"cloudgrpc-{version}.dist-info"
     parts = {
         "packages.pth": b"/opt/packages\n",
@@ -48,7 +48,10 @@ def wheel(version):
 
 
 def offer(server, version, flaw=""):
-    """Let the server offer only an archive for its own kind of processor. `flaw`: Python that runs first."""
+    """Make the server offer only an archive for its own CPU architecture.
+
+    `flaw` is Python code that runs first when the program starts.
+    """
     server.sh(f"mkdir -p {OFFERED}; rm -f {OFFERED}/*; mv {server.pack(version, flaw)} {OFFERED}")
 
 
@@ -84,7 +87,7 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
     offer(server, __version__)
     line = drive.invite("home", "--line")
 
-    # None of these uses the code up.
+    # None of these failed attempts uses up the join code.
     assert "did NOT match" in home.sh(re.sub(r"[0-9a-f]{64}", "0" * 64, line), exit_code=1)
     assert "can't access /srv/pi/disk" in home.sh(
         f"mkdir -m 750 pi pi/disk; {line} --folder /srv/pi/disk", exit_code=15

@@ -1,4 +1,4 @@
-"""Which disks `setup` finds and proposes, and how a node's unit treats its disk."""
+"""Test which disks `setup` detects and proposes, and how a node's systemd unit handles its disk."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_the_table_of_mounts_shows_the_visible_ones_and_a_disk_that_became_read_
 
 @pytest.fixture
 def sys(tmp_path):
-    """A /sys with two disks, an encrypted volume on RAID over both, and a Btrfs over both."""
+    """A fake /sys with two disks, plus an encrypted RAID volume and a Btrfs file system that each span both."""
     blocks = {"8:1": "sda/sda1", "8:2": "sda/sda2", "8:17": "sdb/sdb1", "9:0": "md0", "253:0": "dm-0"}
     links = {f"dev/block/{number}": name for number, name in blocks.items()}
     links |= {"block/md0/slaves/sda2": "sda/sda2", "block/md0/slaves/sdb1": "sdb/sdb1", "block/dm-0/slaves/md0": "md0"}

@@ -1,4 +1,4 @@
-"""A box whose certificate has really expired rejoins through the public proxy."""
+"""Check that a remote node whose certificate has really expired can rejoin through the public proxy."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A family opens its drive by the README's line on a fresh Debian, and lives with it without editing a file."""
+"""A family sets up a server on a fresh Debian with the README's command, and runs it without ever editing a file."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ ROUTER_NAME = "family.example.net"
 NEW_ADDRESS = "192.168.1.77"
 THIRD_DISK = "/mnt/third"
 UPGRADE = f"cd {TREE}; sudo python3 scripts/run.py upgrade --yes"
-# Installing ffmpeg takes a minute, and only videos need it. The whole story installs it once.
+# Installing ffmpeg takes a minute, and it's only needed for videos. The full scenario installs it once.
 SKIP_FFMPEG = "ln -s /bin/false /usr/local/bin/ffmpeg"
-# dpkg also replaces a library by renaming a new file over it.
+# Replace the library the way dpkg does, by renaming a new file over it.
 MEND_SQLITE = """
 library=$(realpath /usr/lib/*/libsqlite3.so.0)
 (cat $library; echo) > $library.new
 mv $library.new $library
 """
-# The upgrade is paused after writing its journal, so that the disk is full at the same step on any machine.
-# It might still succeed on the gateway's reserve, so it is then killed, and must go back.
+# Pause the upgrade after it writes its journal, so that the disk fills up at the same step on every machine. The
+# upgrade might still succeed by using the gateway's reserved space, so kill it to force a rollback.
 FILL_DURING_UPGRADE = """
 until [ -e /etc/cloudgrpc/upgrade.json ]; do sleep 0.02; done
 upgrades=$(pgrep -f '^/opt/cloudgrpc/.* upgrade --yes')
@@ -53,7 +53,7 @@ def family(request, tmp_path):
 
 
 def open_the_drive(family):
-    """Go from `sudo` to the first photo. Return what `setup` has shown."""
+    """Run everything from the `sudo` command to uploading the first photo. Return the output of `setup`."""
     family.download_tree()
     shown = family.type(f"cd {TREE}; {readme_line()}")
     link = re.search(SIGN_IN_LINK, shown)[0]
@@ -106,7 +106,7 @@ def stop_a_node(family):
     family.server.sh("sudo systemctl stop cloudgrpc-node@local2")
     warnings = family.wait_for_warning("local2 is offline, although its disk")
     assert "another gateway" not in str(warnings)
-    # An alarm about the days off would have reached the bell before this one.
+    # Any alert about the days that the server was off would have appeared in the notifications before this one.
     family.wait(lambda: "local2" in str(family.notices()))
     assert len(family.notices()) == 1, family.notices()
     assert "healthy again" not in family.server.sh("journalctl -b -u cloudgrpc-gateway")
@@ -158,7 +158,7 @@ def stay_off_for_a_year_with_a_box(family):
     family.wait_until_well(node_count=3)
     family.browse("phone", shows_first_photo)
 
-    # The aunt gives her box back, so that the recovery has only the family's disks.
+    # The aunt returns her remote node, so that the recovery can only use the family's disks.
     server.sh("sudo cloudgrpc admin node drain aunt --wait --yes; sudo cloudgrpc admin node remove aunt --yes")
     box.close()
     family.wait_until_well(node_count=2)
@@ -178,7 +178,7 @@ def get_another_address(family):
 
 def replace_a_dead_disk_by_a_larger(family):
     server = family.server
-    # Alerts keep ten minutes apart, and a night is quicker than that.
+    # Alerts are at least ten minutes apart, and simulating a night is quicker than waiting.
     server.stay_off(days=1)
     family.wait_until_well(node_count=2)
     server.break_disk(DISKS[1])

@@ -1,4 +1,4 @@
-"""Go from empty machines in network namespaces to an open drive, lose its server, and recover it."""
+"""Set up a working cluster on empty machines in network namespaces, then lose the server and recover it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def wait(server, predicate, seconds=120):
 
 
 def answer_questions(world, server):
-    """Set the drive up as a person does, with two mistakes. Return what the screen shows at the end."""
+    """Run `setup` interactively, making two mistakes. Return the final output and the recovery code."""
     words = server.command(f"sudo cloudgrpc setup {ACME} {QUICK}")
     with closing(pexpect.spawn(words[0], words[1:], encoding="utf-8", timeout=300, dimensions=(50, 400))) as screen:
         for question, answer in [
@@ -100,7 +100,7 @@ def test_a_drive_is_set_up_tells_of_a_dead_node_and_outlives_its_server(world):
     server.sh("cloudgrpc admin backups --now")
     assert (len(world.news("New")), len(world.news("Resolved"))) == (1, 1)
     checks = json.loads(server.sh("cloudgrpc doctor --production --json", exit_code=1))["checks"]
-    assert [one["check"] for one in checks if one["standing"] == "wrong"] == ["spare space"]  # for a third node
+    assert [one["check"] for one in checks if one["standing"] == "wrong"] == ["spare space"]  # needs a third node
     assert [one["standing"] for one in checks if one["check"] == "backup"] == ["ok"]
 
     server.sh("mkdir -m 700 stick; cloudgrpc secrets backup /srv/stick/kit; cloudgrpc secrets restore /srv/stick/kit")
@@ -136,7 +136,8 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     assert "50052, 50053, 50054 for nodes" in server.sh("cloudgrpc setup --yes --set gateway.processes=3")
     code = server.sh("cloudgrpc certs invite home 2>/dev/null")
     assert "home is running" in world.machine(world.internet.host(nat=True)).sh("sudo cloudgrpc setup node --yes", code)
-    wait(server, lambda: "all 3 gateways" in server.sh("cloudgrpc doctor || true"))  # each has the node's tunnels
+    # the node has tunnels to every gateway
+    wait(server, lambda: "all 3 gateways" in server.sh("cloudgrpc doctor || true"))
     assert "stop cloudgrpc-gateway@3" in server.sh("cloudgrpc setup --yes --set gateway.processes=2")
     server.sh("curl -s 127.0.0.3:9090/healthz", exit_code=7)
     assert "photos200-year" in server.sh("cloudgrpc admin price")
@@ -147,7 +148,7 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     restarted = server.sh("grep gateway /run/starts").split()[-2:]
     assert restarted == ["cloudgrpc-gateway.service", "cloudgrpc-gateway@2.service"]
 
-    server.sh("sed -i '/^processes/d' /var/lib/cloudgrpc/config.toml")  # as an earlier release wrote it
+    server.sh("sed -i '/^processes/d' /var/lib/cloudgrpc/config.toml")  # like a file from an earlier release
     assert "and 50052 for nodes" in server.sh("cloudgrpc setup --yes")
 
 
@@ -158,7 +159,8 @@ def test_the_manuals_way_by_hand_works_as_written_and_setup_takes_it_over(world)
     first, settings, last = (block for _, block in blocks(page.split("\n## By hand\n")[1].split("\n## ")[0]))
     server.sh("mkdir -p /etc/cloudgrpc/tls; cat > /etc/cloudgrpc/tls/fullchain.pem", world.certificate.file.read_text())
     server.sh("cat > /etc/cloudgrpc/tls/privkey.pem", world.certificate.key.read_text())
-    server.sh("mkdir -p /opt/cloudgrpc/bin; cp /opt/venv/cloudgrpc /opt/cloudgrpc/bin")  # nothing can be downloaded
+    # downloads aren't possible here
+    server.sh("mkdir -p /opt/cloudgrpc/bin; cp /opt/venv/cloudgrpc /opt/cloudgrpc/bin")
     server.sh("cd /opt/source\n" + re.sub(r"(?m)^(apt-get|python3 -m venv) .*", "", first))
     server.sh("cat > /var/lib/cloudgrpc/config.toml", settings)
     server.sh(last)

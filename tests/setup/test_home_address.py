@@ -1,4 +1,4 @@
-"""A drive at home when the router changes the machine's address, and when its `setup` fails."""
+"""Test a home server when the router changes its IP address, and when `setup` fails."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
 
         server.sh(f"mkdir disk; mount --bind {tmp_path} disk; chmod 755 disk")
         setup = f"sudo cloudgrpc setup --yes --sells no --email {OPERATOR} --disks /srv/disk"
-        # The node starts, but must leave more space free than its disk has.
+        # The node starts, but is told to keep more space free than its disk has.
         failure = server.sh(f"{setup} --set node.disk_reserve_mb=1000000000", exit_code=15)
         assert "the disk at /srv/disk can't store files: Node local1 is full" in failure
         assert "is running at" not in failure
@@ -77,11 +77,11 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         assert "stored and read back" in server.sh(f"{setup} --set node.disk_reserve_mb=1")
         assert "setup run hasn't finished" not in server.sh("sudo cloudgrpc doctor || true")
 
-        # The only disk is replaced, so there is nothing to copy to the new one.
+        # The only disk is replaced, so there's nothing to copy to the new disk.
         server.sh("systemctl stop cloudgrpc-node@local1.service; rm -r disk/node_storage_local1")
         assert "no other disk in this machine has your existing files" in server.sh(setup)
 
-        # This join code names the address on the home network.
+        # This join code contains the server's address on the home network.
         code = server.sh("sudo cloudgrpc certs invite local1 2>/dev/null")
         server.sh("sudo cloudgrpc setup node --yes --join -", code)
         home.change_home_address(NEW_ADDRESS)

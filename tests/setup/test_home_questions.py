@@ -1,4 +1,6 @@
-"""The questions of `setup` about selling and about the address of a drive without a public name."""
+"""Test the questions that `setup` asks about selling storage, and about the address of a server with no public
+domain.
+"""
 
 from __future__ import annotations
 

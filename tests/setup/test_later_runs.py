@@ -1,4 +1,4 @@
-"""What a later run of `setup` asks about, which nodes a recovery waits for, and what it knows of the nightly export."""
+"""Test which questions `setup` asks when it's run again, which nodes a recovery waits for, and the nightly export."""
 
 from __future__ import annotations
 

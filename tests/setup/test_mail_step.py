@@ -1,4 +1,4 @@
-"""The questions about mail, against a relay in a network namespace that has only some ports open."""
+"""Test the email step of `setup` against an SMTP relay in a network namespace with only some ports open."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ BY_FLAGS = f"{SETUP} --yes --mail-password-file password --mail-user"
 
 @pytest.fixture
 def rent(tmp_path):
-    """A function that returns a server, and a relay on one port."""
+    """A factory that starts a server and an SMTP relay listening on a single port."""
     with ExitStack() as stack:
 
         def start(port, security):

@@ -1,4 +1,4 @@
-"""Type the lines of the manual's One machine on Debian 12 under the real systemd, without any reboot."""
+"""Run the commands from the manual's "One machine" page on Debian 12 with real systemd, without rebooting."""
 
 from __future__ import annotations
 
@@ -23,18 +23,19 @@ PASSPORT = f"/media/{LOGIN}/My Passport"
 COPY = f"{PASSPORT}/drive"
 MAX_FIRST_LINES = 50
 MAX_PLAN_LINES = 9
-# Installing ffmpeg takes a minute, and only videos need it. A real machine gets /dev/fuse from its kernel.
+# ffmpeg is stubbed because it takes a minute to install and only videos need it. On a real machine, the kernel provides
+# /dev/fuse.
 PREPARE_CONTAINER = "ln -s /bin/false /usr/local/bin/ffmpeg; test -e /dev/fuse || mknod -m 666 /dev/fuse c 10 229"
 RENAME = "busctl call org.freedesktop.Avahi / org.freedesktop.Avahi.Server SetHostName s server-2"
 
 
 def manual_text(part: str) -> str:
-    """Return the manual's first code block or inline command that contains this part."""
+    """Return the first code block or inline command in the manual that contains `part`."""
     return next(text.strip() for text in [*(block for _, block in blocks(MANUAL)), *spans(MANUAL)] if part in text)
 
 
 class Household(Family):
-    """A family that prepares and mounts its disks by hand. `disks`: by the folder where each is mounted."""
+    """A family that prepares and mounts its disks by hand. `disks` is keyed by mount point."""
 
     def __init__(self, stack, folder):
         super().__init__(stack, folder, debian.DEBIAN_12, disks=())
@@ -43,7 +44,7 @@ class Household(Family):
         self.code = ""
 
     def converse(self, line, answers=None):
-        """Return the questions of a command, and all that it has shown."""
+        """Run a command in a terminal, and return the questions it asked and its full output."""
         return type_at_terminal(self.server, f"cd {LOGIN_HOME}; {line}", ANSWERS | (answers or {}))
 
     def prepare_disk(self, device, folder):
@@ -57,7 +58,7 @@ class Household(Family):
         self.server.sh(PREPARE_CONTAINER)
 
     def recover(self, folders, answers=None):
-        """Connect these disks, and type the manual's lines, except that for a disk which is gone."""
+        """Connect the disks and run the manual's recovery commands, without mounting any lost disk."""
         *mounting, command = manual_text("setup --recover").splitlines()
         for device, folder in zip(("/dev/sdb", "/dev/sdc"), folders, strict=False):
             self.server.connect_disk(device, self.disks[folder])
@@ -65,14 +66,17 @@ class Household(Family):
         return self.converse(command, {"code from your recovery sheet": self.code} | (answers or {}))
 
     def mounts_at_boot(self, folder):
-        """Return whether /etc/fstab is valid, and names the disk that is at this folder. A container ignores it."""
+        """Check that /etc/fstab is valid, and return whether it lists the disk mounted at `folder`.
+
+        The file has to be inspected because a container ignores it.
+        """
         assert "parse error at" not in self.server.sh("findmnt --verify || true")
         device = self.server.sh(f"findmnt -no SOURCE '{folder}'").strip()
         source = self.server.sh(f"findmnt --fstab -no SOURCE '{folder}'")
         return source == "UUID=" + self.server.sh(f"blkid -p -s UUID -o value {device}")
 
     def check_two_copies(self):
-        """Store a photo, and then get all photos from each disk alone."""
+        """Store a photo, then check that all photos can be exported from either disk alone."""
         self.store_photo()
         self.check_photos()
         self.wait_until_well(node_count=2)
@@ -85,7 +89,7 @@ class Household(Family):
             self.server.sh("rm -r /srv/rescued")
 
     def check_copy(self, folder):
-        """Compare the photos with an export, as the parent and without sudo."""
+        """Compare the photos with an export, reading it as the parent's user without sudo."""
         for photo in self.photos:
             self.server.put("/run/photo", photo.read_bytes())
             self.server.sh(f"runuser -u {LOGIN} -- cat '{folder}/{OPERATOR}/{photo.name}' | cmp /run/photo")
@@ -143,7 +147,7 @@ def export_to_ntfs_disk_with_a_space(family):
     assert f"copied to {COPY} every night" in shown
     assert family.mounts_at_boot(PASSPORT)
 
-    # The disk now gets the options of its line, as it would at the next boot.
+    # Remount the disk so that it gets the options from its fstab line, as it would on the next boot.
     server.sh(f"umount '{PASSPORT}'; mount '{PASSPORT}'; systemctl start cloudgrpc-export")
     family.check_copy(COPY)
 
@@ -176,7 +180,7 @@ def recover_with_a_damaged_inode(family):
     assert "Next: replace the damaged disk" in shown
     family.check_photos()
 
-    # The export's disk wasn't mounted, so the recovery has said how to turn the export on again.
+    # The export disk wasn't mounted, so the recovery printed the command to re-enable the export.
     family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
     family.server.sh(f"sudo mount --mkdir /dev/sde '{PASSPORT}'")
     family.type(re.search(r"sudo cloudgrpc setup --export-to '.*'", shown)[0])
@@ -191,7 +195,7 @@ def recover_with_a_damaged_inode(family):
 def recover_from_one_disk(family):
     family.lose_system_disk()
     family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
-    # This stands for a Debian with a desktop, which can mount NTFS before `setup` has run.
+    # Simulate a Debian desktop install, which can mount NTFS before `setup` has run.
     family.server.sh(f"apt-get -qq update; apt-get -qq install ntfs-3g; mount --mkdir /dev/sde '{PASSPORT}'")
     questions, shown = family.recover([DISK1], {"permanently lost": "y"})
     assert sum("disk permanently lost" in question for question in questions) == 1

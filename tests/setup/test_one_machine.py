@@ -1,4 +1,4 @@
-"""Set up a family's drive on one machine with two disks, without a public name or mail, and live with it."""
+"""Set up and use a family server on one machine with two disks, with no public domain or email."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PAGE = "http://192.168.1.2"
 
 
 def converse(server, words, steps, *, fails=False):
-    """Run `setup` at a terminal, and return its last screen. A question that `steps` lack ends in a timeout."""
+    """Run `setup` in a terminal and return its final output. A question missing from `steps` times out."""
     command = server.command(f"sudo cloudgrpc setup {words}")
     with closing(pexpect.spawn(command[0], command[1:], encoding="utf-8", timeout=400, dimensions=(50, 400))) as screen:
         for question, answer in steps:
@@ -47,7 +47,7 @@ def wait(server, predicate):
 
 
 def add_person(server):
-    """Give a second person an account, and return the command with which her phone reaches her files."""
+    """Create a second account, and return the curl command that its phone would use to access files."""
     server.sh("cloudgrpc admin sign-in-link lea@example.org")
     key = server.sh("cloudgrpc admin access-key add lea@example.org phone 2>/dev/null").strip()
     return f"curl -fsS --retry 8 -u lea@example.org:{key}"
@@ -117,14 +117,14 @@ def test_a_setup_that_broke_off_twice_is_finished_by_running_it_again(booted_wor
     ]
     choice = (rf"Disks to store files on.*\[{disks}\]", disks)
 
-    # This folder lets the first step after the settings fail.
+    # This folder makes the first step after writing the settings fail.
     obstacle = "/etc/systemd/system/.cloudgrpc-gateway.service.new"
     server.sh(f"mkdir {obstacle}")
     in_memory = ("Disks to store files on", "/dev/shm")
     refused = (rf"(?s)in memory.*{choice[0]}", disks)
     converse(server, QUICK, [*first, in_memory, refused, (r"Continue\?", "y")], fails=True)
 
-    # The second node then joins, but cannot be started.
+    # This time the second node joins but can't be started.
     server.sh(f"rmdir {obstacle}; systemctl mask cloudgrpc-node@local2")
     assert "masked" in converse(server, "", [*first, choice, (r"Continue\?", "y")], fails=True)
 

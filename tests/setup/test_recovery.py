@@ -1,4 +1,4 @@
-"""Recover a drive whose old server still runs, on machines of network namespaces."""
+"""Test recovery while the old server is still running, using network namespaces as machines."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def mails(world):
 
 
 def open_drive(world):
-    """Return the server and the box of a drive with one file, and a command that calls it with a device's key."""
+    """Set up a cluster with one file. Return its server, its remote node and a curl command with a device key."""
     old, customer = world.machine(world.rented), world.customer
     ending = old.sh(f"sudo cloudgrpc setup {world.setup_flags(old)} {QUICK}")
     assert "points to this server" in ending
@@ -34,16 +34,17 @@ def test_a_recovery_beside_a_running_server_warns_of_later_files_and_stays_read_
     old.sh("cloudgrpc admin access-key add alice@example.org stolen 2>/dev/null")
     old.sh("cloudgrpc admin backups --now")
     old.sh("cloudgrpc admin access-key end alice@example.org stolen --yes")
-    # Like a revocation, a voucher goes into the change log, but its command also waits until the nodes have that.
+    # A voucher goes into the change log like a revocation does, but its command also waits until the log reaches the
+    # nodes.
     old.sh("cloudgrpc admin voucher add starter --yes")
     kit = old.sh(f"base64 {KIT}")
-    # The next file stands for one of the last seconds, whose chunks reach the nodes before the change log does.
+    # Simulate a file uploaded in the last few seconds, whose chunks reach the nodes before the change log does.
     old.sh("cloudgrpc setup --yes --set upkeep.backup_s=0")
     world.customer.sh(f"head -c 100000 /dev/urandom > later; {curl} -T later https://{DOMAIN}/dav/later")
     new = world.machine(host := world.rent_another())
     world.names[DOMAIN] = host
     world.publish_names()
-    box.sh("systemctl restart cloudgrpc-node@home.service")  # or it would stay for five minutes
+    box.sh("systemctl restart cloudgrpc-node@home.service")  # or it stays connected for 5 minutes
     ending = new.sh(f"base64 -d > kit; sudo cloudgrpc setup --recover kit --yes {ACME}", kit)
     assert "those files will be lost" in ending
     keys = new.sh("cloudgrpc admin access-key list alice@example.org")

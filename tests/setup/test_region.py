@@ -1,4 +1,4 @@
-"""The questions of `setup` about the country, the currency and the time zone."""
+"""Test the questions that `setup` asks about the country, currency and time zone."""
 
 from __future__ import annotations
 

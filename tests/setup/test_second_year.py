@@ -1,4 +1,4 @@
-"""Take a released drive through upgrades, a new name and a new server, while a customer keeps uploading."""
+"""Take a released version through upgrades, a domain change and a server move while a customer keeps uploading."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from support.servers.world import ACME, DOMAIN, KIT
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(2700)]
 
 NEW, NEXT = "files.example.net", "9.0"
-NODES = {"home": ["home"], "shop": ["shop"], "farm": ["farm1", "farm2"]}  # by box
+NODES = {"home": ["home"], "shop": ["shop"], "farm": ["farm1", "farm2"]}  # node IDs by remote machine
 SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60"
 
 
 class Year(Drive):
-    """A drive of the earlier release with three boxes behind NAT. Its customer signs in only once."""
+    """A cluster on the earlier release with three remote machines behind NAT. Its customer signs in only once."""
 
     def __init__(self, world):
         super().__init__(world)
@@ -36,7 +36,7 @@ class Year(Drive):
         self.browser.sign_in(EMAIL)
 
     def go_on(self, version):
-        """Assert the release, wait until the uploads go on, and add a device that shares the newest file."""
+        """Check the version, wait for uploads to resume, and add a device that shares the newest file."""
         assert self.status()["version"] == version
         count = len(self.stored)
         self.wait(lambda: len(self.stored) > count)
@@ -61,7 +61,7 @@ def fail_to_upgrade(drive):
     server = drive.server
     broken = server.release("broken", flaw=ENDS_AFTER_MIGRATING)
     assert "rolled back to cloudgrpc 0.3.0" in server.sh(f"{broken} upgrade --yes", exit_code=15)
-    drive.wait(lambda: drive.status()["can_write"])  # or the next trial would not check files
+    drive.wait(lambda: drive.status()["can_write"])  # or the next smoke test would skip files
     server.power_cut(*drive.interrupt_upgrade())
     drive.wait_for_guard()
 

@@ -1,4 +1,4 @@
-"""The lines that `setup` writes into /etc/fstab, and the check of each system file by its real parser."""
+"""Test the lines that `setup` writes to /etc/fstab, and the validation of each system file by its real parser."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Upgrade a drive that an earlier release set up, go back, and uninstall, on machines made of namespaces."""
+"""Test upgrading from an earlier release, rolling back and uninstalling, using namespaces as machines."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ import sqlite3
 with sqlite3.connect("{HOME}/cloudgrpc-data/metadata.sqlite3", timeout=30) as connection:
     connection.execute("{{statement}}")
 """
-# ext4 keeps its last blocks for root, so space that root frees there may still be of no use to the services.
+# ext4 reserves its last blocks for root, so the services may still be unable to use space that root frees.
 SYSTEM_DISK = f"""
 truncate -s 12G disk.img; mkfs.ext4 -q disk.img; mkdir disk; mount -o loop,noinit_itable disk.img disk
 for folder in {HOME} /opt/cloudgrpc /etc/cloudgrpc; do
@@ -40,7 +40,7 @@ FILL_DISK = "fallocate -l 12G /srv/disk/filler || cat /dev/zero > /srv/disk/fill
 
 
 def open_drive(world, commit="", flags="", preparation="true"):
-    """Return a drive whose server has two nodes of its own. `preparation`: shell commands to run before `setup`."""
+    """Set up a server with two local nodes. `preparation` contains shell commands to run before `setup`."""
     drive = Drive(world)
     drive.server.sh(preparation)
     program = drive.server.release("first", commit)
@@ -52,7 +52,7 @@ def open_drive(world, commit="", flags="", preparation="true"):
 
 
 def check(drive, state):
-    """Assert the files, the release and the schema."""
+    """Check the files, the version and the database schema."""
     drive.check_files()
     status = drive.status()
     step = json.loads(drive.server.sh(f"cd {HOME}; runuser -u cloudgrpc -- cloudgrpc version --json"))
@@ -65,7 +65,7 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
         installed("pg_ctlcluster")
     drive = open_drive(world, RELEASED, "--postgres local" * (engine == "postgres"))
     server = drive.server
-    if engine == "postgres":  # test_second_year.py does this with SQLite
+    if engine == "postgres":  # test_second_year.py covers this for SQLite
         with drive.uploading():
             server.power_cut(*drive.interrupt_upgrade())
             drive.wait_for_guard()
@@ -79,7 +79,7 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
     server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
     later = drive.names() - names
     if engine == "postgres":
-        assert "KEEP the old server" in server.sh("cloudgrpc move --yes")  # it has nodes
+        assert "KEEP the old server" in server.sh("cloudgrpc move --yes")  # because it has local nodes
         assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
         server.sh("cloudgrpc move --cancel --yes")
     said = server.sh("cloudgrpc upgrade --back --yes")
@@ -122,7 +122,7 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
     with drive.uploading():
         server.sh(f"kill -9 {' '.join(drive.interrupt_upgrade())}")
         drive.wait_for_guard()
-        drive.wait(lambda: drive.status()["can_write"])  # or the next trial would not check files
+        drive.wait(lambda: drive.status()["can_write"])  # or the next smoke test would skip files
         said = server.sh(f"cloudgrpc upgrade {server.release('broken', flaw=STORES_NOTHING)} --yes", exit_code=15)
         assert "couldn't store and read back" in said
         assert server.sh("readlink /opt/cloudgrpc/current") == first
@@ -141,12 +141,12 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
 def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_dropped(world):
     drive = open_drive(world, RELEASE_0_4_0, "--set limits.codes_per_day=1")
     server = drive.server
-    box = drive.box()  # it stays at 0.4.0, and every upload needs it once node one is distrusted
+    box = drive.box()  # stays on 0.4.0; every upload needs it once node "one" is distrusted
     box.sh(f"{box.release('first', RELEASE_0_4_0)} setup node --yes --capacity 5 --join -", drive.invite("home"))
     distrust = "UPDATE node SET distrusted_at = 1, proofs_owed = 100 WHERE node_id = 'one'"
     server.sh(f"runuser -u cloudgrpc -- {PYTHON} -", CHANGES_DATABASE.format(statement=distrust))
-    server.sh(f"cloudgrpc admin quota {EMAIL} 1TB --yes")  # so nothing is left to sell
-    for name in ("bob", "carol"):  # they use up the mail budget
+    server.sh(f"cloudgrpc admin quota {EMAIL} 1TB --yes")  # leaves no storage to sell
+    for name in ("bob", "carol"):  # use up the daily email limit
         send_code = f"--json '{json.dumps({'email': f'{name}@example.org'})}' https://{DOMAIN}/api/AuthService/SendOTP"
         drive.customer.sh(f"curl -s -H 'Sec-Fetch-Site: same-origin' {send_code}")
     drive.wait(lambda: drive.status()["can_write"])
@@ -159,7 +159,7 @@ def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_droppe
     assert later_backup in server.sh("cloudgrpc upgrade --back --yes")
     assert not drive.names()
 
-    # These are the steps of the manual.
+    # Follow the steps in the manual.
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     server.sh("systemctl stop cloudgrpc-gateway.service; cloudgrpc admin reset-database --force --yes")
     server.sh("systemctl start cloudgrpc-gateway.service")

@@ -1,4 +1,4 @@
-"""Test what the gateway does for `upgrade`: it admits the trial's account, and deletes the backups in time."""
+"""Test the gateway's part in `upgrade`: admitting the smoke test account and deleting backups on time."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_an_upgrade_waits_for_an_answer_of_each_idle_node_and_not_only_for_its_h
     def list_nodes():
         return admin_json(cluster, "--nodes")
 
-    # After these rounds the node is idle, and its next regular probe is two minutes away.
+    # After these heartbeats the node is idle, and its next regular probe is two minutes away.
     for _ in range(3):
         cluster.pass_heartbeat()
     earlier = list_nodes()

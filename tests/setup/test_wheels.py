@@ -1,4 +1,4 @@
-"""A box without a fitting executable installs the wheel: with its locked packages, and never on a 32-bit system."""
+"""Test wheel installs on remote nodes that have no matching executable: locked packages only, and no 32-bit systems."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def put_on_path(folder: Path, name: str, script: str, monkeypatch: pytest.Monkey
 
 @pytest.fixture
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Return a wheel that locks version 1.0 of a package. pip's only index is a folder that has 1.0 and 1.1."""
+    """A wheel whose lock file pins a package to 1.0. pip's only index is a folder with versions 1.0 and 1.1."""
     monkeypatch.setenv("PIP_CONFIG_FILE", os.devnull)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path))

@@ -1,4 +1,4 @@
-"""Find the addresses in what people paste."""
+"""Test extracting email addresses from pasted text."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A share from somebody new waits for an answer, and an ended one stays listed for sync apps."""
+"""Test that a share from a new contact needs accepting, and that an ended share stays listed for sync apps."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Call every RPC as a user with a share.
+"""Call every RPC as the recipient of a share.
 
-They may do what the share allows, and must not see or change anything else.
+Recipients can do what the share allows, and must not be able to see or change anything else.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 WITH_IDS = [name for name in names(Needs.SESSION) if RPCS[name].to_others == "NOT_FOUND"]
-FAVOURITE = "FileService/SetFavourite"  # changes only what the caller sees
+FAVOURITE = "FileService/SetFavourite"  # only affects the caller's own view
 LOOKS = ruled(effect="READS") & set(WITH_IDS) | {FAVOURITE}
-# Reading shares, links, albums and payments is for their owner, too.
+# This includes reading shares, links, albums and payments, which is also restricted to the owner.
 CHANGES = [name for name in WITH_IDS if name not in {*ruled("SESSION_OR_KEY", effect="READS"), FAVOURITE}]
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Start a cluster without maintenance during the tests, so that every change comes from a call."""
+    """A cluster that runs no maintenance during the tests, so that every change comes from a request."""
     still: dict[str, object] = {
         "upkeep_round_s": 3600,
         "cluster_heartbeat_s": 3600,
@@ -63,9 +63,9 @@ def channel(cluster: Cluster) -> Iterator[grpc.Channel]:
 
 @pytest.fixture(scope="module")
 def alice(cluster: Cluster) -> Person:
-    """The owner.
+    """The owner of the shared items.
 
-    She shares the file `file_id` and the folder `folder_id` with the file `inner_id`. No test changes them.
+    She shares the file `file_id` and the folder `folder_id`, which contains the file `inner_id`. No test changes them.
     """
     return settle(cluster, "alice", cluster.enroll("giver@example.org"))
 
@@ -172,7 +172,7 @@ def test_what_only_the_owner_may_is_refused_to_who_may_write(
 
 
 def written(person: Person, user: User) -> list[tuple[str, Sequence[Message]]]:
-    """Return the calls that a `write` share allows, as (RPC, messages). They work once, in this order."""
+    """Return the requests that a `write` share allows, as (RPC, messages). Run each once, in this order."""
     metadata = pb.FileMetadata(filename="new", parent_folder_id=person.folder_id)
     return [
         ("FileService/UploadFile", list(upload_messages("", "up", CONTENT, folder=person.folder_id))),

@@ -1,6 +1,8 @@
-"""A link or share never gives content that was not saved into that file, nor a member what it had lost before.
+"""Test that links and shares don't leak content.
 
-Links, shares and albums name a file by its ID, so the law is checked for every ID that a file has ever had.
+They must never expose content that wasn't saved to that file, or give a member content that they missed while they had
+no access. Links, shares and albums refer to a file by ID, so this invariant is checked for every ID that a file has
+ever had.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-# `@` is the file's name, and `?` a name that was never used.
+# `@` is replaced with the file's name, and `?` with a name that has never been used.
 SAVES = (
     "PUT @",
     "PUT ?.tmp; MOVE ?.tmp @",
@@ -47,14 +49,14 @@ NEW_FILES_OF_APPS = NEW_FILES + SAVES[2:]
 
 
 class Drive:
-    """Alice's files, and what Bob could see of them. Each content is known by its size."""
+    """Alice's files, and the content Bob has been able to see. Each piece of content is identified by its size."""
 
     def __init__(self, database: Meta, alice: Caller, bob: Caller) -> None:
         self.database, self.bob, self.sizes = database, bob, itertools.count(1)
         database.run(access_keys.create, alice.account_id, KeyTerms("mount"), "digest", LIMITS)
         self.alice = database.read(key_holders.find, "digest")
         self.folders = [database.mkdir(alice, name) for name in ("private", "team", "trip")]
-        self.saved: dict[str, set[int]] = {}  # by the file's ID
+        self.saved: dict[str, set[int]] = {}  # sizes by file ID
         self.seen: set[int] = set()
         self.files = {name: self._put_new(name) for name in ("a.pdf", "b.pdf")}
 
@@ -64,7 +66,7 @@ class Drive:
         return file_id
 
     def write(self, name: str, steps: str, *, is_save: bool, is_by_app: bool = False) -> None:
-        """Take the steps, which are meant to save the file or to put another in its place."""
+        """Run WebDAV steps that should either save the file or replace it with a different file."""
         file, size = tree.reach(self.alice, self.files[name]), next(self.sizes)
         for step in steps.replace("@", name).replace("?", new_id()).split("; "):
             verb, *names = step.split()
@@ -112,7 +114,7 @@ class Drive:
                 assert set(self.given(self.bob, file_id)) <= self.seen
 
     def given(self, person: Caller, file_id: str) -> list[int]:
-        """Return the contents that the person can fetch, which must be those listed."""
+        """Return the sizes of the versions that `person` can fetch, checking that they match the listed versions."""
         listed, fetched = [one.size_bytes for one in versions.page(person, file_id, None, 100)[0]], []
         for number in range(versions.newest_number(file_id), 0, -1):
             with suppress(VersionUnknown):

@@ -1,4 +1,4 @@
-"""Two people work in one folder, with the production defaults."""
+"""Scenario: two people work in one folder, with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The path of a share never leads to another share."""
+"""Test that the path of one share never leads to a different share."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_a_name_is_free_only_long_after_its_share(database: Meta, alice: Caller,
     for _ in range(3):
         half_a_year_passes(database)
     database.run(sharing.unshare, alice, share_id)
-    half_a_year_passes(database)  # the first check after the end, which may come a moment after it
+    half_a_year_passes(database)  # the first check after unsharing, which could come right after it
     share(database, alice, second := reports(database, alice), bob)
     half_a_year_passes(database)
     share(database, alice, third := reports(database, alice), bob)

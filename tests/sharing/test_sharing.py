@@ -1,4 +1,4 @@
-"""Test shares between users at a real gateway."""
+"""Test sharing between users against a real gateway."""
 
 from __future__ import annotations
 

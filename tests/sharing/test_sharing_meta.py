@@ -1,4 +1,4 @@
-"""Shares: who may share what, what each side sees, and how a share ends."""
+"""Test shares in the metadata layer: who can share what, what each side sees, and how a share ends."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def last_event(database: Meta) -> tuple[str, str, str]:
     return event.kind, event.account_id, event.actor_id
 
 
-# Creating
+# Creating shares
 
 
 def test_what_is_shared_is_seen_by_both(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -135,7 +135,7 @@ def test_a_share_cannot_expire_in_the_past(database: Meta, alice: Caller, bob: C
     assert [(one.share_id, one.terms) for one in with_me(database, bob)] == [(existing, READ)]
 
 
-# Ending
+# Unsharing and expiry
 
 
 def test_either_side_ends_a_share_and_nobody_else(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -289,7 +289,7 @@ def test_a_share_does_not_end_between_the_look_and_the_change_of_another(
     assert ended.is_set()
 
 
-# Lists
+# Listing shares
 
 
 def test_the_pages_of_shares_put_together_are_all_of_them(database: Meta, alice: Caller, bob: Caller) -> None:

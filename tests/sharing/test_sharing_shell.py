@@ -1,4 +1,4 @@
-"""Test the shell's commands share, unshare, shares and shared, with two users at a real gateway."""
+"""Test the shell commands `share`, `unshare`, `shares` and `shared` with two users against a real gateway."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Several people work in one folder: authors, its history, their trash, lists of addresses and invitation links."""
+"""Test collaboration in a shared folder: authors, folder history, trash, address lists and invitation links."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def ben(anna, folder):
 
 
 def changes(user, folder):
-    """Return a folder's history, the oldest first."""
+    """Return a folder's history, oldest first."""
     return [(*filter(None, json.loads(one.details).values()), one.by_email) for one in reversed(user.history(folder))]
 
 

@@ -1,4 +1,4 @@
-"""Test the shell's commands mkdir, mv, cp, rm and delete with a real gateway."""
+"""Test the shell commands `mkdir`, `mv`, `cp`, `rm` and `delete` against a real gateway."""
 
 from __future__ import annotations
 

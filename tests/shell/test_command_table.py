@@ -1,4 +1,4 @@
-"""The shell's command table: every command is found by its name, and its help is correct."""
+"""Test the shell's command table: every command can be looked up by name, and its help is correct."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_every_example_is_understood_by_its_command(shell: Shell) -> None:
             title, *examples = parser.epilog.splitlines()
             assert title == "examples:"
             for example in examples:
-                # Drop the explanation, which follows two spaces, and a pipe, which belongs to the system's shell.
+                # Drop the explanation, which follows two spaces, and any pipe, which the system shell would handle.
                 typed, _, _ = re.split(r" {2,}", example.strip())[0].partition(" | ")
                 name, *words = shlex.split(typed)
                 shell.commands[name].parser.parse_args(words)

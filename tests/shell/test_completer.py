@@ -1,4 +1,4 @@
-"""Tab completion without a connection to a drive: commands, subcommands, options, choices and local paths."""
+"""Test Tab completion without a server connection: commands, subcommands, options, choices and local paths."""
 
 from __future__ import annotations
 
@@ -124,7 +124,7 @@ def test_a_local_folder_goes_on_and_hidden_files_wait_for_their_dot(completer: C
 def test_a_later_word_may_lie_on_either_side(completer: Completer, tmp_path: Path) -> None:
     (tmp_path / "docs").mkdir()
     (tmp_path / "letter.txt").touch()
-    # Nobody is signed in, so only local paths can be completed.
+    # No one is signed in, so only local paths can be completed.
     assert [each.name for each in completer.complete(f"send {tmp_path}/")] == ["docs/", "letter.txt"]
     assert [each.meaning for each in completer.complete(f"send x {tmp_path}/l")] == ["on this computer"]
     assert [each.name for each in completer.complete("match dr")] == ["drive:"]

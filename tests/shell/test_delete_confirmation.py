@@ -1,4 +1,4 @@
-"""When the shell asks before it deletes permanently, and which answers count as yes."""
+"""Test when the shell asks for confirmation before a permanent delete, and which answers count as yes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test what people type from habit, and output that cannot be written, with a real gateway."""
+"""Test commands that people type out of habit, and output that can't be written, against a real gateway."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def alice(person: Person, hers: User) -> Person:
 
 
 def sh(person: Person, line: str, exit_code: int = Exit.OK, **variables: str) -> subprocess.CompletedProcess[str]:
-    """Run `cloudgrpc LINE` in the system's shell."""
+    """Run `cloudgrpc LINE` in the system shell."""
     ran = subprocess.run(
         ["sh", "-c", f"{shlex.quote(sys.executable)} -m cloudgrpc {line}"],
         env=person.environment | variables,
@@ -64,7 +64,7 @@ def sh(person: Person, line: str, exit_code: int = Exit.OK, **variables: str) ->
     return ran
 
 
-# Lines
+# Command lines
 
 
 def test_ls_takes_the_usual_letters_and_counts_folders(alice: Person) -> None:
@@ -163,7 +163,7 @@ def test_login_enrolls_with_the_same_code_and_the_gateway_is_remembered(person: 
 def test_the_last_sign_in_yields_to_settings_and_never_redirects_a_script(person: Person) -> None:
     del person.environment["GRPC_SERVER_PORT"]
     person.store.remember_last(person.cluster.address)
-    # This command names the chosen gateway without calling it.
+    # This command prints the selected gateway without contacting it.
     assert "127.0.0.1:50051" in sh(person, "gateways forget", Exit.NOT_FOUND, GRPC_SERVER_PORT="50051").stderr
     person.store.remember("127.0.0.1:50051", SignIn("a@example.org", "token"))
     assert "Removed 127.0.0.1:50051" in sh(person, "gateways forget").stdout

@@ -1,4 +1,6 @@
-"""Pure functions of the shell's reading commands: sums, trees, bars, tables, arguments of `find`, text detection."""
+"""Test the pure functions behind read-only shell commands: totals, trees, bars, tables, `find` arguments and text
+detection.
+"""
 
 from __future__ import annotations
 

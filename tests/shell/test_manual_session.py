@@ -1,4 +1,4 @@
-"""Type the sample session of docs/using/shell.md into the real program, and compare what it prints."""
+"""Replay the sample session from docs/using/shell.md in the real program, and compare the output."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ PAGE = (Path(__file__).parents[2] / "docs" / "using" / "shell.md").read_text(enc
 FILES = {"beach.jpg": b"\0" * 2_411_724, "boat.jpg": b"\1" * 1_800_000, "plan.txt": b"Monday: the beach.\n"}
 NEWER_PLAN = b"Monday: the mountain.\n"
 TYPED = re.compile(r"(?P<prompt>(?:not signed in|\S+@\S+ /\S*)>|Code:) (?P<line>.+)")
-# Parts that differ between runs, the longest first.
+# Output that varies between runs, longest pattern first.
 CHANGING = re.compile(r"…|\b[0-9a-f]{32}\b|\b[0-9a-f]{8}\b|20[0-8]\d-\d\d-\d\d(?: \d\d:\d\d)?|127\.0\.0\.1:\d+")
 
-# Transfers of a second or more also show their speed.
+# Transfers that take a second or more also show their speed.
 SIZE_ENDS, PACE = r"B\)", r"B(?:, \d.*/s)?\)"
 
 

@@ -1,4 +1,4 @@
-"""A new user works in the shell, with the production defaults."""
+"""Scenario: a new user works in the shell, with the production defaults."""
 
 import pytest
 

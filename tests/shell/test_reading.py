@@ -1,4 +1,4 @@
-"""Test the shell's commands that only read: cd, lists, trees, searches and file contents, and completion with Tab."""
+"""Test the read-only shell commands (cd, listings, trees, searches and file contents) and Tab completion."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test the shell as a single command, as a script on stdin, and at its prompt, with a real gateway and nodes."""
+"""Test the shell as a single command, as a script on stdin and interactively, against a real gateway and nodes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
 
 @pytest.fixture(scope="module")
 def alice(shared_cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Person:
-    """A signed-in user. All tests here share her drive, and each uses a folder of its own."""
+    """A signed-in user. All tests in this module share her drive, and each uses its own folder."""
     person = Person(shared_cluster, tmp_path_factory.mktemp("alice"))
     told = person.sign_in("enroll", EMAIL, "Alice", "Ndi", attempts=2)
     assert "The code must be 6 digits" in told
@@ -120,7 +120,8 @@ def test_several_files_go_up_at_once(alice: Person) -> None:
         alice.write(name, name.encode())
     said = alice.script("mkdir several", "upload one.txt two.txt three.txt --to several", "ls several")
     assert re.findall(r"\w+\.txt", said) == ["one.txt", "three.txt", "two.txt"]
-    # If both words name local files, both are uploaded. The last word is a target folder only if no such file exists.
+    # If both arguments are local files, both are uploaded. The last argument is only treated as the target folder if no
+    # such file exists.
     assert "Uploaded 2 files" in alice.shell("upload", "one.txt", "two.txt")
     alice.shell("upload", "one.txt", "nowhere", exit_code=Exit.NOT_FOUND)
 
@@ -195,7 +196,7 @@ def test_a_pipe_that_closes_early_is_no_error(alice: Person) -> None:
 def test_ctrl_c_ends_a_transfer_with_one_line(alice: Person) -> None:
     alice.write("large.bin", b"\0" * (64 << 20))
     nodes = ("node1", "node2")
-    # While its nodes are paused, the gateway cannot finish the upload. Ctrl-C therefore always interrupts it.
+    # The gateway can't finish the upload while its nodes are paused, so Ctrl-C always interrupts it.
     alice.cluster.pause(*nodes)
     try:
         process = alice.start("upload", "large.bin")
@@ -239,7 +240,7 @@ def test_an_upload_outlives_a_restart_of_the_gateway(alice: Person) -> None:
     alice.cluster.wait(lambda: alice.cluster.used_bytes(EMAIL)[1], what="the upload under way")
     alice.cluster.kill_gateway()
     alice.cluster.resume(*nodes)
-    # The upload keeps trying for about as long as a restart takes. A busy machine may need longer, so pause the upload.
+    # The upload retries for about as long as a restart takes. A busy machine may need longer, so pause the upload.
     process.send_signal(signal.SIGSTOP)
     alice.cluster.start_gateway()
     process.send_signal(signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""Test the shell's commands upload, download and uploads with a real gateway and nodes."""
+"""Test the shell commands `upload`, `download` and `uploads` against a real gateway and nodes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def user(cluster: Cluster) -> User:
 
 @pytest.fixture(scope="module")
 def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory) -> Person:
-    """A signed-in user. All tests here share her drive, and each uses a folder of its own."""
+    """A signed-in user. All tests in this module share her drive, and each uses its own folder."""
     person = Person(cluster, tmp_path_factory.mktemp("alice"))
     person.is_signed_in_as(user)
     return person
@@ -51,9 +51,9 @@ def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory
 
 @pytest.fixture
 def line(alice: Person, user: User, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
-    """A proxy to the gateway that can hold up its traffic. Commands use it with `--gateway`."""
+    """A proxy to the gateway that can pause traffic. Commands connect to it with `--gateway`."""
     monkeypatch.setitem(alice.environment, "CLOUDGRPC_DIRECT", "0")
-    monkeypatch.setitem(alice.environment, "CLOUDGRPC_DEDUPLICATE", "0")  # the tests send the same content
+    monkeypatch.setitem(alice.environment, "CLOUDGRPC_DEDUPLICATE", "0")  # the tests all upload the same content
     with Line(alice.cluster.port) as line:
         alice.store.remember(line.address, SignIn(user.email, user.token))
         yield line
@@ -65,7 +65,7 @@ def here(tmp_path: Path) -> Path:
 
 
 def ended(process: subprocess.Popen[str], line: Line) -> str:
-    """Interrupt a command, and return what it prints on stderr."""
+    """Interrupt a command and return its stderr."""
     process.send_signal(signal.SIGINT)
     line.up.release()
     line.down.release()
@@ -176,7 +176,7 @@ def test_an_upload_that_broke_off_is_told_of_and_can_be_dropped(alice: Person, l
     assert told.endswith("with: cloudgrpc shell uploads\n")
     assert alice.here("uploads") == alice.here("uploads", "drop", "--all") == "You don't have any unfinished uploads.\n"
     alice.here("uploads", "drop", exit_code=Exit.USAGE)
-    # The reserved storage is free again at once.
+    # The reserved storage is released immediately.
     assert alice.cluster.used_bytes("alice@example.org")[1] == 0
 
 
@@ -247,7 +247,8 @@ def test_a_download_goes_on_after_ctrl_c(alice: Person, user: User, line: Line, 
     line.down.count = 0
     told = alice.shell("--gateway", line.address, "download", "/down.bin", str(target))
     assert "was already here" in told
-    # Only the answer tells the version, and gRPC may fetch 8 MiB ahead before the shell closes that first stream.
+    # The version is only known from the response, and gRPC may read 8 MiB ahead before the shell closes that first
+    # stream.
     assert line.down.count < len(FILM) - size + 3 * CHUNK_BYTES
     assert target.read_bytes() == FILM
     assert list(here.iterdir()) == [target]

@@ -1,4 +1,4 @@
-"""Splitting an unfinished command line into words, and completing its last word."""
+"""Test splitting an unfinished command line into words, and completing its last word."""
 
 from __future__ import annotations
 

@@ -52,11 +52,11 @@ def dice() -> random.Random:
 
 
 class Truth:
-    """The files that one user must have, by path. A file is added only after the gateway has confirmed its upload."""
+    """The files that a user is expected to have, by path. A file is only added once the gateway confirms its upload."""
 
     def __init__(self, user: User) -> None:
         self.user = user
-        self.files: dict[str, tuple[str, str]] = {}  # path -> file ID and digest
+        self.files: dict[str, tuple[str, str]] = {}  # path -> (file ID, digest)
         self.deleted: dict[str, str] = {}  # path -> file ID
 
     def upload(self, path: str, data: bytes) -> str:
@@ -95,7 +95,7 @@ class Truth:
         assert digest(self.user.download(file_id)) == told, f"{path} came back different"
 
     def check(self) -> None:
-        """Check that every file exists with the right content, and that deleted files do not exist."""
+        """Check that every file exists with the right content, and that deleted files are gone."""
         names = set(self.user.names())
         assert names == set(self.files), f"missing or too many: {names ^ set(self.files)}"
         for path in sorted(self.files):
@@ -118,7 +118,7 @@ class Traffic:
 
     @contextmanager
     def going_on(self) -> Iterator[Traffic]:
-        """Read and write while the block runs. No call may fail, and there must be at least one read and one write."""
+        """Read and write while the block runs. Fail if a request fails, or if there were no reads or no writes."""
         threads = [
             threading.Thread(target=self._go_on, args=(work, random.Random(seed)))
             for work, seed in zip((self._read, self._read, self._write), self._seeds, strict=True)
@@ -153,7 +153,7 @@ class Traffic:
 
 
 class Watch:
-    """Repeatedly reads from the metadata how many good copies each chunk has, and records the lowest number."""
+    """Polls the metadata for each chunk's number of good copies, and records the lowest count."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -162,7 +162,7 @@ class Watch:
 
     @contextmanager
     def looking(self, minimum: int) -> Iterator[Watch]:
-        """Count while the block runs. Fail if any chunk ever had fewer than `minimum` good copies."""
+        """Poll while the block runs. Fail if any chunk ever had fewer than `minimum` good copies."""
         thread = threading.Thread(target=self._look)
         thread.start()
         try:
@@ -182,9 +182,9 @@ class Watch:
 
 
 def check_whole(cluster: Cluster, *truths: Truth, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:
-    """Wait until the cluster has repaired itself, then check all files, accounts and copies.
+    """Wait for the cluster to repair itself, then check all files, accounts and copies.
 
-    `lost`: nodes that will never return.
+    `lost` lists the nodes that will never come back.
     """
     wait_until_spread(cluster, lost, seconds)
     for truth in truths:
@@ -195,7 +195,7 @@ def check_whole(cluster: Cluster, *truths: Truth, lost: Iterable[str] = (), seco
 
 
 def wait_until_spread(cluster: Cluster, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:
-    """Wait until every chunk of a file has exactly the wanted number of copies, and these are on the nodes' disks."""
+    """Wait until every chunk in use has exactly the target number of copies, all present on disk."""
     wrong = [""]
 
     def is_spread() -> bool:
@@ -209,7 +209,7 @@ def wait_until_spread(cluster: Cluster, lost: Iterable[str] = (), seconds: float
 
 
 def misplaced(cluster: Cluster, lost: Iterable[str] = ()) -> list[str]:
-    """Describe each chunk that has a wrong number of copies, or whose copies are missing on the nodes' disks."""
+    """Describe each chunk that has the wrong number of copies, or whose copies are missing from disk."""
     factor = int(str(cluster.settings.get("cluster_replication_factor", 2)))
     staying = [node for (node,) in cluster.rows("SELECT node_id FROM node WHERE draining_at IS NULL")]
     wanted = min(factor, len(staying))
@@ -230,9 +230,9 @@ def holders(cluster: Cluster, chunks: Iterable[str]) -> dict[str, set[str]]:
 
 
 def good_copies(cluster: Cluster) -> dict[str, tuple[int, str, list[str]]]:
-    """Return the length, the checksum and the nodes with good copies of every chunk that a file needs.
+    """Return the length, checksum and nodes with a good copy for every chunk that belongs to a file.
 
-    This is read from the metadata.
+    The values come from the metadata.
     """
     found: dict[str, tuple[int, str, list[str]]] = {}
     for chunk_id, length, checksum, node in cluster.rows(GOOD_COPIES):
@@ -242,9 +242,9 @@ def good_copies(cluster: Cluster) -> dict[str, tuple[int, str, list[str]]]:
 
 
 def damaged_copies(cluster: Cluster, lost: Iterable[str] = ()) -> list[str]:
-    """Return the copies that the metadata calls good, but whose content is wrong.
+    """Return the copies that are marked as good in the metadata but have the wrong content.
 
-    Look twice, because a copy may have just been moved to another node.
+    The check runs twice, because a copy may have just been moved to another node.
     """
     seen_once = _damaged(cluster, lost)
     seen_twice = seen_once & _damaged(cluster, lost) if seen_once else set()

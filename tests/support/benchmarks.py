@@ -1,4 +1,4 @@
-"""Run a benchmark at its tiny size, with the command that a developer types."""
+"""Run a benchmark in `--tiny` mode, using the same command as a developer would."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ TIMEOUT_S = 540
 
 
 def run_tiny(*words: str) -> str:
-    """Return what the benchmark prints as its result. Fail the test if the benchmark fails."""
+    """Run a benchmark and return the result it prints. Fail the test if the benchmark fails."""
     command = [sys.executable, str(ROOT / "scripts" / "bench.py"), "--tiny", *words]
     variables = {**clean_environment(), "PATH": search_path()}
 
-    # A script imports the modules beside it.
+    # The script needs to import modules from its own folder.
     del variables["PYTHONSAFEPATH"]
     with subprocess.Popen(
         command, env=variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -25,7 +25,7 @@ def run_tiny(*words: str) -> str:
         try:
             result, progress = benchmark.communicate(timeout=TIMEOUT_S)
         finally:
-            # On SIGTERM, a benchmark that still runs stops its servers and removes its folders.
+            # If the benchmark is still running, SIGTERM makes it stop its servers and remove its folders.
             benchmark.terminate()
     assert benchmark.returncode == 0, progress
     return result

@@ -1,4 +1,4 @@
-"""Read the identity and the serial number in a PEM certificate."""
+"""Read the identity and serial number from a PEM certificate."""
 
 from __future__ import annotations
 

@@ -56,11 +56,13 @@ JOINED = "joined the gateway"
 class Cluster:
     """A gateway and its nodes. Settings are given as `section_key=value`, such as `upkeep_grace_s=30`.
 
-    `nodes`: the number of nodes, which are named node1, node2, … `database`: PostgreSQL; None for SQLite. `quick`:
-    False to use the program's default intervals instead of QUICK. `movable`: whether the test moves its clock.
-    `production`: keep every default of the program, except for `unavoidable_changes`.
-    `as_deployed`: start each process by exec and without `run_round`. That is for benchmarks, and for tests of the
-    start-up or of memory, because a forked process counts the pages of its libraries only when it touches them again.
+    `nodes`: the number of nodes, which are named node1, node2 and so on. `database`: a PostgreSQL database, or None for
+    SQLite. `quick`: False to use the program's default intervals instead of `QUICK`. `movable`: whether the test can
+    move the cluster's clock. `production`: keep all of the program's defaults, except for `unavoidable_changes`.
+
+    `as_deployed`: start each process with exec, and without support for `run_round`. Use this for benchmarks, and for
+    start-up or memory tests, because a forked process's library pages only count towards its memory once it touches
+    them again.
     """
 
     def __init__(
@@ -78,7 +80,7 @@ class Cluster:
         self.folder = folder
         self.data = folder / "data"
         self.logs = folder / "logs"
-        self.checkout = ROOT  # whose program runs
+        self.checkout = ROOT  # the source checkout to run
         self.is_production = production
         self.is_as_deployed = as_deployed
         self.database = database
@@ -101,7 +103,8 @@ class Cluster:
             move_postgres_clock(self, 0)
 
     def start(self) -> Cluster:
-        # Stories and tests of the start-up let the gateway create its database. The others save that time.
+        # Scenarios and start-up tests let the gateway create its own database. Other tests use an already migrated one
+        # to save time.
         creates_database = self.is_production or self.is_as_deployed or self.checkout != ROOT
         if self.database is None and not creates_database:
             migrated_database.place_in(self.data)
@@ -122,7 +125,7 @@ class Cluster:
                 self.wait_joined(node_id)
 
     def close(self) -> None:
-        """Kill every process, even a frozen one, and wait until all have ended."""
+        """Kill every process, including frozen ones, and wait for them all to exit."""
         kill_all(self.programs.values())
         self._rounds_socket.unlink(missing_ok=True)
         if self._channel is not None:
@@ -141,12 +144,12 @@ class Cluster:
         gateway.start()
         if ready:
             self.wait_ready(gateway, self.port)
-            # The port answers a moment before these are printed.
+            # The port starts responding slightly before the start-up messages are printed.
             self.wait(lambda: "  listens on  " in gateway.said or not gateway.is_running, what="its first lines")
         return gateway
 
     def start_second_gateway(self, **settings: object) -> Program:
-        """Start another gateway on the same PostgreSQL, with its own port and a copy of the first one's secrets."""
+        """Start a second gateway on the same PostgreSQL database, with its own port and a copy of the secrets."""
         folder = self.folder / "second-gateway"
         if not folder.exists():
             shutil.copytree(self.data, folder, ignore=shutil.ignore_patterns("*cache*", "spool", "tmp"))
@@ -222,9 +225,9 @@ class Cluster:
             self.programs[name].resume()
 
     def silence(self, node_id: str) -> None:
-        """Kill a node, and wait until the gateway counts it as offline.
+        """Kill a node, and wait until the gateway marks it offline.
 
-        This is quick: the last heartbeat is changed to be old, or the clock of a production cluster is moved.
+        This is fast because it backdates the node's last heartbeat or, in a production cluster, advances the clock.
         """
         self.kill(node_id)
         if self.is_production:
@@ -234,12 +237,15 @@ class Cluster:
             wait_offline(self, node_id)
 
     def heartbeats(self) -> dict[str, int]:
-        """Return the time of each node's last heartbeat. A gateway on SQLite first saves those in its memory."""
+        """Return the time of each node's last heartbeat.
+
+        A gateway on SQLite keeps heartbeats in memory, so it's made to save them first.
+        """
         self.run_round("liveness")
         return dict(self.rows("SELECT node_id, last_heartbeat_at FROM node"))
 
     def pass_heartbeat(self) -> None:
-        """Advance the clock to the next heartbeat of every running node, and let the gateway look for silent ones."""
+        """Advance the clock to every running node's next heartbeat, then have the gateway check for silent nodes."""
         running = [node_id for node_id in self._node_ports if self.programs[node_id].is_running]
         before = self.heartbeats()
         self.advance(float(str(self.settings.get("cluster_heartbeat_s", config.Cluster().heartbeat_s))))
@@ -249,24 +255,28 @@ class Cluster:
     # Time
 
     def advance(self, seconds: float) -> None:
-        """Let time pass for all processes and the database, and wait until the gateway's maintenance is idle again.
+        """Advance the clock of all processes and the database, and wait until maintenance is idle again.
 
-        No maintenance step runs across the move. If one can't finish, because of a frozen node for example, use `jump`.
+        No maintenance step is running while the clock moves. If a step can't finish, for example because a node is
+        frozen, use `jump` instead.
         """
         with self._maintenance_suspended():
             self.jump(seconds)
 
     def jump(self, seconds: float) -> None:
-        """Move the clock while work is in progress, so that its timeouts expire. Don't wait for anything."""
+        """Advance the clock while work is in progress, so that its timeouts expire. Don't wait for anything."""
         self._move(lambda clock: clock.advance(seconds))
 
     def pass_time(self, seconds: float) -> None:
-        """Advance the clock, and wait until the gateway trusts the new time. Only then does it delete by age."""
+        """Advance the clock, and wait until the gateway trusts the new time.
+
+        The gateway doesn't delete anything by age until it trusts the time.
+        """
         self.advance(seconds)
         self.run_round(rounds.CLOCK_CHECK)
 
     def set_wrong_clock(self, ahead: timedelta) -> None:
-        """Make the wall clock of all processes and of the database wrong. No time passes."""
+        """Set the wall clock of all processes and the database to a wrong time, without any time elapsing."""
         self._move(lambda clock: clock.set_wrong(ahead.total_seconds()))
 
     @property
@@ -292,9 +302,9 @@ class Cluster:
     # Maintenance
 
     def run_round(self, *names: str) -> None:
-        """Run one round of each of these maintenance tasks, in order, and wait for its end.
+        """Run each of these maintenance tasks once, in order, and wait for it to finish.
 
-        The round begins after this call, so it sees everything that the test has done. The names are in
+        Each run starts after this call, so it sees everything the test has done. The task names are defined in
         servers/gateway/tasks.py.
         """
         for name in names:
@@ -313,7 +323,7 @@ class Cluster:
 
     @contextmanager
     def polling(self) -> Iterator[None]:
-        """Keep this thread's connections to the database open. A new one costs ten times as much as a query."""
+        """Reuse this thread's database connections. Opening a connection costs ten times as much as a query."""
         outer, self._polling.kept = getattr(self._polling, "kept", None), {}
         try:
             yield
@@ -323,7 +333,7 @@ class Cluster:
             self._polling.kept = outer
 
     def wait_ready(self, program: Program, port: int, seconds: float = PATIENCE_S) -> None:
-        """Wait until the port answers gRPC calls. Raise AssertionError if the process ends before."""
+        """Wait until the port responds to gRPC calls. Raise AssertionError if the process exits first."""
         self.wait(lambda: answers(port) or not program.is_running, seconds, f"{program.name} listening")
         if not program.is_running:
             raise AssertionError(f"{program.name} ended with exit code {program.wait()}\n{program.tail()}")
@@ -331,8 +341,8 @@ class Cluster:
     def wait_joined(self, node_id: str) -> None:
         """Wait until the node reports that the gateway has registered it.
 
-        Its database row is not enough: it may be from an earlier process, or be newer than the gateway's own list of
-        nodes.
+        Checking the node's database row isn't enough: the row may be left over from an earlier process, or be newer
+        than the gateway's own list of nodes.
         """
         node = self.programs[node_id]
         self.wait(lambda: JOINED in node.said or not node.is_running, what=f"{node_id} taken in")
@@ -345,14 +355,14 @@ class Cluster:
     # Users
 
     def send_code(self, email: str) -> str:
-        """Request a sign-in code, and return it. The gateway prints the code."""
+        """Request a sign-in code, and return it from the gateway's output."""
         seen = self.gateway.out.stat().st_size
         self.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
         self.wait(lambda: self._code_after(seen, email), what=f"a code for {email}")
         return self._code_after(seen, email)
 
     def prove(self, email: str) -> str:
-        """Return a verification token for the methods Enroll and Login."""
+        """Verify an email address, and return the verification token that Enroll and Login need."""
         verified = pb.VerifyOTPRequest(email=email, otp=self.send_code(email))
         return self.auth.VerifyOTP(verified, timeout=CALL_S).verification_token
 
@@ -367,7 +377,7 @@ class Cluster:
         return User(self, email, answer.user_id, answer.session_token)
 
     def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
-        """Run another subcommand to its end, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
+        """Run a subcommand to completion, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
         environment = self.environment(**settings)
         return forked.run(words, timeout_s, may_fork=not self.is_as_deployed, cwd=self.logs, env=environment, text=True)
 
@@ -377,14 +387,14 @@ class Cluster:
         return self.data / f"node_storage_{node_id}"
 
     def chunk_files(self, node_id: str) -> dict[str, Path]:
-        """Return the files of people's chunks on a node's disk by chunk ID.
+        """Return the user data chunk files on a node's disk, keyed by chunk ID.
 
-        The pieces of backups and journals are left out, because the gateway writes them at moments of its own.
+        Backup and journal pieces are excluded, because the gateway writes them on its own schedule.
         """
         return {name: path for name, path in self.chunk_files_and_pieces(node_id).items() if not is_piece(name)}
 
     def chunk_files_and_pieces(self, node_id: str) -> dict[str, Path]:
-        """Return all chunk files on a node's disk by chunk ID, without incomplete files and files in quarantine."""
+        """Return all chunk files on a node's disk by chunk ID, excluding incomplete and quarantined files."""
         top = self.node_folder(node_id)
         folders = [name for name in os.listdir(top) if len(name) == 2] if top.exists() else []  # noqa: PTH208 - slow
         found = ((folder, name) for folder in folders for name in os.listdir(f"{top}/{folder}"))  # noqa: PTH208
@@ -402,23 +412,23 @@ class Cluster:
         return [row[0] for row in self.rows(f"{query} WHERE entry.entry_id = '{file_id}' ORDER BY extent.position")]
 
     def online(self) -> list[str]:
-        """Return the nodes that the gateway counts as online."""
-        # The database does not exist yet or is busy, and callers try again.
+        """Return the IDs of the nodes that the gateway considers online."""
+        # The database may be busy or may not exist yet. Callers will retry.
         with suppress(sqlite3.OperationalError, psycopg2.Error):
             return [row[0] for row in self.rows("SELECT node_id FROM node WHERE is_online ORDER BY node_id")]
         return []
 
     def rows(self, query: str) -> list[tuple[Any, ...]]:
-        """Read the metadata directly from the database, without the gateway."""
+        """Query the metadata database directly, bypassing the gateway."""
         with self.transaction("ro") as cursor:
             cursor.execute(query)
             return list(cursor.fetchall())
 
     def change(self, statement: str, *, owner: User | None = None) -> None:
-        """Change one row of the metadata directly in the database, without the gateway.
+        """Change exactly one row in the metadata database, bypassing the gateway.
 
-        `owner`: lock this user's drive first, as the gateway does. If the row counts as a change of its folder, a
-        trigger would otherwise lock the drive after the row, and could deadlock with the gateway on PostgreSQL.
+        `owner`: lock this user's drive first, as the gateway does. Otherwise, if changing the row counts as a change to
+        its folder, a trigger would lock the drive after the row, which could deadlock with the gateway on PostgreSQL.
         """
         with self.transaction("rw") as cursor:
             if owner and self.database:
@@ -449,7 +459,7 @@ class Cluster:
 
     @property
     def channel(self) -> grpc.Channel:
-        """The connection that all test users share. It reconnects after a restart of the gateway."""
+        """The channel shared by all test users. It reconnects after the gateway restarts."""
         if self._channel is None:
             self._channel = grpc.insecure_channel(self.address, options=rpc.CHANNEL_OPTIONS)
         return self._channel
@@ -487,7 +497,7 @@ class Cluster:
         return self._stub(stubs.StorageServiceStub)
 
     def environment(self, **settings: object) -> dict[str, str]:
-        """Return the environment variables of the cluster's processes. `settings` override those of the cluster."""
+        """Return the environment for the cluster's processes. `settings` override the cluster's settings."""
         said = {f"CLOUDGRPC_{key.upper()}": str(value) for key, value in {**self.settings, **settings}.items()}
         return {
             **clean_environment(),
@@ -512,7 +522,7 @@ class Cluster:
         program.may_fork = not self.is_as_deployed
         if self._clock is not None:
             program.controls[launcher.CLOCK_FOLDER] = str(self.logs)
-        # Earlier releases have no named rounds.
+        # Earlier releases can't run maintenance tasks by name.
         if name == "gateway" and self.checkout == ROOT and not self.is_as_deployed:
             program.controls[launcher.ROUNDS_SOCKET] = str(self._rounds_socket)
             program.controls[launcher.ROW_LIMIT_LOG] = str(row_limit.log_path())
@@ -521,20 +531,18 @@ class Cluster:
 
     @property
     def _rounds_socket(self) -> Path:
-        """The path of a socket may have about 100 bytes, which is too few for the cluster's own folder."""
+        """The maintenance control socket. Socket paths are limited to about 100 bytes, so it can't be in `folder`."""
         return Path(tempfile.gettempdir()) / f"cloudgrpc-rounds-{os.getpid()}-{self.port}"
 
     def _code_after(self, position: int, email: str) -> str:
-        """Return the newest code for this address that the gateway printed after `position`, or "" if there is none
-        yet.
-        """
+        """Return the latest code for `email` in the gateway's output after `position`, or "" if there's none yet."""
         with self.gateway.out.open("rb") as out:
             out.seek(position)
             told = out.read().decode(errors="replace")
         codes = re.findall(re.escape(CODE_LINE.format(email=email)) + r"(\d{6}) ", told)
         return str(codes[-1]) if codes else ""
 
-    # Any, because both databases' connections have the same methods but no common type.
+    # Returns Any because SQLite and PostgreSQL connections have the same methods but no common type.
     def _connect(self, mode: str = "ro") -> Any:
         if self.database is None:
             return sqlite3.connect(f"file:{self.data / 'metadata.sqlite3'}?mode={mode}", uri=True, timeout=10)

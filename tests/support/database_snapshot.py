@@ -1,4 +1,4 @@
-"""Copy a cluster's database and put it back later, as a host's snapshot, a `pg_dump` or a lagging standby does."""
+"""Copy a cluster's database and restore it later, to simulate a host snapshot, `pg_dump` or lagging standby."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class DatabaseSnapshot:
-    """The cluster's database as it is now. On PostgreSQL, the gateway must not be running when it's taken."""
+    """A snapshot of the cluster's database. On PostgreSQL, the gateway must be stopped while it's taken."""
 
     def __init__(self, cluster: Cluster, postgres: Postgres | None = None) -> None:
         self._cluster = cluster
@@ -25,7 +25,7 @@ class DatabaseSnapshot:
             live.backup(self._memory)
 
     def put_back(self) -> None:
-        """Replace the database. A gateway that is running experiences this as a failover."""
+        """Replace the database with the snapshot. To a running gateway, this looks like a failover."""
         if self._postgres:
             self._postgres.replace(self._cluster.database, self._copy)
             return

@@ -1,8 +1,7 @@
-"""List every gRPC method with the credentials that it needs and a request that succeeds, and call methods with any
-bytes.
+"""A table of every gRPC method, with the credentials it needs and a request that succeeds.
 
-A test fails if a method of the proto file is missing in `RPCS`. So the tests that try all methods cannot skip a new
-one.
+There are also helpers for calling methods with arbitrary bytes. A test fails if a method in the proto file is missing
+from `RPCS`, so tests that cover all methods can't miss a new one.
 """
 
 from __future__ import annotations
@@ -41,7 +40,8 @@ METHODS = {
     for method in service.methods
 }
 
-# Who may call each RPC, and what it does. This is written independently of the proto's options, which must agree.
+# Who may call each RPC, and what effect it has. This is deliberately written independently of the options in the proto
+# file, and the two must agree.
 _RULES = {
     ("ANYBODY", "MANAGES"): "SetShareMails SendOTP VerifyOTP",
     ("ANYBODY", "READS"): "BeginPasskey GetTerms",
@@ -92,7 +92,7 @@ _RULES = {
 _FULL_NAMES = {method.name: name for name, method in METHODS.items()}
 RULES = {_FULL_NAMES[name]: rule for rule, listed in _RULES.items() for name in listed.split()}
 
-# Rate limits have their own tests, and would only disturb these.
+# Rate limits have their own tests, and would only interfere with these.
 UNLIMITED: dict[str, object] = {
     "limits_resend_s": 0.001,
     "limits_codes_per_hour": 1_000_000_000,
@@ -102,12 +102,13 @@ UNLIMITED: dict[str, object] = {
     "limits_calls_per_second": 1_000_000,
     "limits_peer_calls_per_second": 1_000_000,
     "limits_admin_tries_per_hour": 1_000_000_000,
-    "web_public_url": "http://drive.example.org",  # without a page, no links can be created
+    "web_public_url": "http://drive.example.org",  # links can't be created without the web app's URL
 }
 
 FREE = "00000000000000000000000000000000"  # an ID that does not exist
 CONTENT = b"what is in it"
-# How long the request stream of a call to cancel stays open, so that the cancellation arrives before its end.
+# How long to keep the request stream open when cancelling a call, so that the cancellation arrives before the stream
+# ends.
 LINGER_S = 0.05
 
 
@@ -144,17 +145,17 @@ class Person:
     upload_id: str = ""  # an upload of one chunk, which was not sent
     whole_upload_id: str = ""  # an upload of an empty file, which can be finished
     share_token: str = ""  # shares `folder_id` with an address that has no account
-    given_token: str = ""  # shares a folder of another user with this one
+    given_token: str = ""  # shares another user's folder with this user
     given_id: str = ""
-    invitation: str = ""  # the address of a link by which anybody can join a folder of another user
+    invitation: str = ""  # the URL of a link that lets anyone join another user's folder
     link_id: str = ""  # a public link to `folder_id`
-    album_id: str = ""  # with `file_id`
+    album_id: str = ""  # an album that contains `file_id`
     access_key_id: str = ""
-    session_id: str = ""  # another session than the one that `user` uses
+    session_id: str = ""  # a different session from the one that `user` uses
     payment_id: str = ""  # an open payment
     key_name: str = ""  # name of an admin key
     request_id: str = ""
-    proof: str = ""  # a verification token for the e-mail address
+    proof: str = ""  # a verification token for the email address
     more_tokens: list[str] = field(default_factory=list)
 
     @property
@@ -171,7 +172,7 @@ class Person:
 
     @property
     def ids(self) -> dict[str, str]:
-        """Return all IDs that only this user may know, by what they identify."""
+        """All IDs that only this user may know, keyed by a description."""
         return {
             "a file": self.file_id,
             "a file in a folder": self.inner_id,
@@ -195,7 +196,7 @@ class Person:
 
     @property
     def words(self) -> list[str]:
-        """Return everything that no other user may see: IDs, tokens, and the prefix of all names."""
+        """Everything that no other user may see: IDs, tokens and the prefix of all names."""
         return [*self.ids.values(), self.request_id, self.token, *self.more_tokens, self.proof, self.name]
 
 
@@ -218,7 +219,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     sign_in_again(person)
     person.root_id = str(cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{user.user_id}'")[0][0])
     person.version_id = str(cluster.rows(f"SELECT version_id FROM entry WHERE entry_id = '{person.file_id}'")[0][0])
-    cluster.change(  # so that it counts as a photo, on which no decoder works meanwhile
+    cluster.change(  # mark the file as a photo that no decoder will process during the test
         "INSERT INTO media (version_id, account_id, kind, taken_at, changed_at, state, needs) SELECT version_id,"
         " account_id, 'picture', 0, modified_at, 'unsupported', 'nothing'"
         f" FROM entry WHERE entry_id = '{person.file_id}'"
@@ -237,7 +238,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
 
 
 def give_vouchers(person: Person) -> None:
-    """Create two vouchers for one byte. The person redeems the one whose code is their name."""
+    """Create two vouchers worth one byte each, and redeem the one whose code is the person's name."""
     for code in (person.name, f"{person.name}-unused"):
         digest = voucher_codes.digest(code)
         person.cluster.change(
@@ -248,7 +249,7 @@ def give_vouchers(person: Person) -> None:
 
 
 def pay_again(person: Person) -> None:
-    """Create an open payment, and store its ID in `payment_id`. An operator can close it."""
+    """Create an open payment that an admin can close, and store its ID in `payment_id`."""
     person.payment_id = secrets.token_hex(16)
     values = {
         "payment_id": person.payment_id,
@@ -290,10 +291,10 @@ def sign_in_again(person: Person) -> None:
 class Rpc:
     """A gRPC method.
 
-    `ask` returns the messages of a call that succeeds.
+    `ask` returns the request messages for a successful call.
 
-    `to_others`: the status if another user sends these messages with their own session. It is "OK" if the request names
-    no item, so that the reply is about the caller.
+    `to_others`: the status when another user sends the same messages with their own session. It's "OK" if the request
+    doesn't refer to a specific item, because the response is then about the caller.
     """
 
     needs: Needs
@@ -310,7 +311,7 @@ def _session(make: Callable[[Person], Message], to_others: str = "OK") -> Rpc:
 
 
 def _ones_own(make: Callable[[Person], Message]) -> Rpc:
-    """Return an entry for a method that accesses an item of the user. For other users, the item does not exist."""
+    """Return an entry for a method that accesses one of the user's items. Other users get NOT_FOUND."""
     return _session(make, "NOT_FOUND")
 
 
@@ -382,7 +383,7 @@ RPCS: dict[str, Rpc] = {
     ),
     "AuthService/ChangeName": _session(lambda p: pb.ChangeNameRequest(session_token=p.token, full_name="Another Name")),
     "AuthService/ChangeEmail": _session(
-        # To the address that the account has, because the other tests need it.
+        # Use the account's current email address, because other tests depend on it.
         lambda p: pb.ChangeEmailRequest(
             session_token=p.token, verification_token=p.proof, new_email=p.email, new_verification_token=p.proof
         ),
@@ -630,7 +631,7 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.InitiatePaymentRequest(
             session_token=p.token, tier_id="basic", provider="mtn_momo", phone_number="237670000012", request_id="buy"
         ),
-        "UNAVAILABLE",  # for every caller, because these clusters have no account at Campay
+        "UNAVAILABLE",  # for every caller, because these clusters have no Campay account
     ),
     "PaymentService/CheckPaymentStatus": _ones_own(
         lambda p: pb.CheckPaymentStatusRequest(session_token=p.token, payment_id=p.payment_id)
@@ -766,7 +767,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/BeginImport": _admins(lambda p: pb.BeginImportRequest(user=p.email, folder_name="Photos")),
     "AdminService/MakeSignInLink": _admins(lambda p: pb.MakeSignInLinkRequest(email=p.email)),
     "AdminService/RenameUser": _admins(lambda p: pb.RenameUserRequest(user=p.email, full_name=f"{p.name} Person")),
-    # Refused, because the other tests need the account.
+    # This request is rejected on purpose, because other tests need the account.
     "AdminService/RemoveUser": _admins(lambda p: pb.RemoveUserRequest(user=p.email, confirmation="no")),
     "AdminService/InviteUsers": _admins(lambda p: pb.InviteUsersRequest(emails=["invited@example.org"])),
     "AdminService/ListInvitations": _admins(lambda p: pb.ListInvitationsRequest()),
@@ -778,7 +779,7 @@ RPCS: dict[str, Rpc] = {
             settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]
         )
     ),
-    # Refused, because the person has signed in.
+    # This request is rejected because the user has signed in.
     "AdminService/AddUserKey": _admins(lambda p: pb.AddUserKeyRequest(user=p.email, options={"name": "robot"})),
     "AdminService/ListUserKeys": _admins(lambda p: pb.ListUserKeysRequest(user=p.email)),
     "AdminService/EndUserKey": _admins(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
@@ -799,15 +800,15 @@ def names(*needs: Needs) -> list[str]:
 
 
 def ruled(*callers: str, effect: str = "") -> set[str]:
-    """Return the names of the methods for these callers and with this effect, by `RULES`. Either may be left out."""
+    """Return the names of the methods that have these callers and this effect in `RULES`.
+
+    Both filters are optional.
+    """
     return {name for name, (who, does) in RULES.items() if (who in callers or not callers) and effect in {does, ""}}
 
 
 def with_fields(messages: Sequence[Message], **values: Any) -> list[Message]:
-    """Return copies of the messages.
-
-    In each copy, all fields with these names have the new values, even in nested messages.
-    """
+    """Return copies of the messages with these fields set to new values, including in nested messages."""
     copies = []
     for message in messages:
         copy = type(message)()
@@ -845,8 +846,8 @@ def cluster_secret(cluster: Cluster) -> str:
 class Outcome:
     """The result of a call.
 
-    `status`: the gRPC status. `code`: the error's code, or "". `words`: the error's message. `replies`: all replies
-    that arrived before the end.
+    `status`: the gRPC status. `code`: the error code, or "". `words`: the error message. `replies`: all responses
+    received before the call ended.
     """
 
     status: str
@@ -870,18 +871,19 @@ def call(
     leave: Callable[[Any], None] | None = None,
     timeout_s: float = CALL_S,
 ) -> Outcome:
-    """Call a method with these messages, which may be any bytes, and return the result.
+    """Call a method with these messages, which may be arbitrary bytes, and return the result.
 
-    `take`: cancel the call after this many replies.
+    `take`: cancel the call after this many responses.
 
-    `leave`: a function that gets the running call when all messages are sent. A request stream is still open then.
+    `leave`: a callback that receives the running call once all messages have been sent. If the request is a stream,
+    it's still open at that point.
     """
     if leave is None and not (METHODS[name].client_streaming or METHODS[name].server_streaming):
         return _call_and_wait(channel, name, messages[0], metadata, timeout_s)
     sent = threading.Event()
     under_way = _start(channel, name, _sending(messages, sent, stays_open=leave is not None), metadata, timeout_s)
     if leave is not None:
-        under_way.add_done_callback(lambda _: sent.set())  # the server may answer before all messages are sent
+        under_way.add_done_callback(lambda _: sent.set())  # the server may respond before all messages are sent
         sent.wait(timeout_s)
         leave(under_way)
     replies: list[bytes] = []
@@ -900,7 +902,7 @@ def call(
 def _call_and_wait(
     channel: grpc.Channel, name: str, message: Message | bytes, metadata: Sequence[tuple[str, str]], timeout_s: float
 ) -> Outcome:
-    """Make a unary call without a future, for which gRPC would start a thread."""
+    """Make a blocking unary call. Using a future would make gRPC start a thread."""
     packed = message if isinstance(message, bytes) else message.SerializeToString()
     try:
         reply: bytes = channel.unary_unary(f"/cloudstorage.{name}")(packed, timeout_s, tuple(metadata))
@@ -921,7 +923,7 @@ def _start(
     metadata: Sequence[tuple[str, str]],
     timeout_s: float,
 ) -> Any:
-    """Start the call, and return it. Its replies are bytes."""
+    """Start a call and return it. Its responses are raw bytes."""
     method, path = METHODS[name], f"/cloudstorage.{name}"
     options: dict[str, Any] = {"metadata": tuple(metadata), "timeout": timeout_s}
     if method.client_streaming and method.server_streaming:

@@ -28,16 +28,20 @@ ARCHIVE = FOLDER.with_name(f"{FOLDER.name}.tar.gz")
 RELEASE_0_4_0 = "1df63262"
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
-# The archives of earlier releases are kept here, each in a folder that is named after its commit.
+# The cache of earlier release archives, with one folder per commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2
 CHILDREN = NODES + 2  # the nodes, the gateway and the payment sandbox
-# Makes the terminal the process's controlling terminal, as a login does. Ctrl-C then sends a signal to the process.
+# A script that makes the terminal the process's controlling terminal, as a login does, so that Ctrl-C sends a signal to
+# the process.
 AT_HOME = "import fcntl, os, sys, termios; fcntl.ioctl(0, termios.TIOCSCTTY, 0); os.execv(sys.argv[1], sys.argv[1:])"
 
 
 def released_archive(commit: str) -> Path:
-    """Return the archive of an earlier release. Its own script builds it once, which takes a few minutes."""
+    """Return the archive of an earlier release.
+
+    The first call builds it with that release's own build script, which takes a few minutes.
+    """
     kept = RELEASED_ARCHIVES / commit
     if not kept.exists():
         RELEASED_ARCHIVES.mkdir(mode=0o700, exist_ok=True)
@@ -62,7 +66,7 @@ class Place:
 
     @property
     def environment(self) -> dict[str, str]:
-        """The environment variables of the executable. Without PATH, it cannot find an installed Python."""
+        """The executable's environment. PATH is omitted so that it can't find an installed Python."""
         return {"TMPDIR": str(self.unpacked), "HOME": str(self.folder), **mark()}
 
     def run(self, *words: str, said: str = "", **environment: str) -> subprocess.CompletedProcess[str]:
@@ -95,7 +99,7 @@ class Place:
         return Terminal(command, self.folder, told)
 
     def folders(self) -> list[str]:
-        """Return the names of the folders into which the executable is unpacked now."""
+        """Return the names of the folders that the executable is currently unpacked into."""
         return sorted(path.name for path in self.unpacked.iterdir())
 
 
@@ -157,7 +161,7 @@ class Demo(Place):
         return self.run("shell", "--gateway", self.address, *words, said=said)
 
     def code(self, email: str, seen: int = 0) -> str:
-        """Wait until the gateway has printed more than `seen` codes for an address, and return the newest."""
+        """Wait until the gateway has printed more than `seen` codes for `email`, and return the latest."""
         wait(lambda: len(self._codes(email)) > seen, "a code", lambda: self.screen)
         return self._codes(email)[-1]
 

@@ -1,4 +1,4 @@
-"""Fill a family's drive, run `cloudgrpc export`, and read what it has written."""
+"""Fill a server with a family's files, run `cloudgrpc export`, and read the exported files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def export(cluster: Cluster, folder: Path, *words: object, exit_code: int = 0) -> Any:
-    """Export with the secrets of the cluster's data folder, and return the JSON result."""
+    """Run an export using the secrets in the cluster's data folder, and return the JSON result."""
     done = cluster.run(*export_words(cluster, folder), "--json", *map(str, words))
     assert done.returncode == exit_code, done.stderr
     return json.loads(done.stdout) if done.stdout else done.stderr
@@ -51,7 +51,11 @@ def replace_master_key(cluster: Cluster) -> None:
 
 
 def fill_family(cluster: Cluster) -> dict[str, str]:
-    """Store versions, a share, compressed and deduplicated files across a new master key. Return their digests."""
+    """Store a family's sample files, and return their digests by path.
+
+    They include previous versions, a share, and compressed and deduplicated files. The master key is replaced partway
+    through.
+    """
     alice, bob, carol = (cluster.enroll(f"{name}@example.org") for name in ("alice", "bob", "carol"))
     film = content(9 * MIB)
     book = prose(MIB)

@@ -27,7 +27,7 @@ class Decoded(NamedTuple):
 
 
 def copy_libraries(source: Path, folder: Path) -> Path:
-    """Copy the native parts of pillow-heif from a folder of packages into another folder, and return that."""
+    """Copy pillow-heif's native libraries from the package folder `source` to `folder`, and return `folder`."""
     (extension,) = source.glob("_pillow_heif*.so")
     shutil.copytree(source / "pillow_heif.libs", folder / "pillow_heif.libs")
     shutil.copy(extension, folder)
@@ -37,7 +37,7 @@ def copy_libraries(source: Path, folder: Path) -> Path:
 def decode(folder: Path, photo: bytes) -> Decoded:
     """Decode the photo in a new process that loads the libraries in this folder."""
     (folder / "photo.heic").write_bytes(photo)
-    # With LD_BIND_NOW, a missing function is noticed at once, and not only when it is called.
+    # LD_BIND_NOW makes a missing function fail at load time, rather than only when it's called.
     environment = {**os.environ, "PYTHONPATH": str(folder), "LD_BIND_NOW": "1"}
     ran = run_to_end([sys.executable, "-c", DECODE], cwd=folder, env=environment, text=True)
     assert ran.returncode == 0, ran.stderr

@@ -1,4 +1,4 @@
-"""Run a cluster with certificates whose processes each have a machine and a line of their own."""
+"""Run a TLS cluster in which each process has its own simulated machine and internet connection."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ if TYPE_CHECKING:
 
 
 class HomeCluster(TlsCluster):
-    """A gateway on a public host, and the nodes that `add_node` puts on other hosts. They listen on all addresses.
+    """A gateway on a public host, plus nodes that `add_node` puts on other hosts. They listen on all addresses.
 
-    `enroll`, `admin` and the other stubs reach the gateway as usual, and `run` runs on the gateway's host. Do not use
-    the library in the test's own process: its direct transfers would call the nodes' addresses outside the namespaces.
+    `enroll`, `admin` and the other stubs reach the gateway as usual, and `run` runs on the gateway's host. Don't use
+    the client library in the test process: its direct transfers would connect to the nodes' addresses from outside the
+    namespaces.
     """
 
     def __init__(self, folder: Path, internet: Internet, **settings: Any) -> None:
@@ -32,7 +33,10 @@ class HomeCluster(TlsCluster):
         internet.forward(self.port, self.hosts["gateway"])
 
     def add_node(self, node_id: str, host: Host, **how: Any) -> Program:
-        """Let a node join from a host. `how`: as for `start_node`, which starts it again later."""
+        """Start a node on a host and join it to the cluster.
+
+        `how`: options for `start_node`. Use that method to restart the node later.
+        """
         self.hosts[node_id] = host
         return self.start_node(node_id, **how)
 
@@ -49,7 +53,7 @@ class HomeCluster(TlsCluster):
         if "--gateway" in words:  # a node learns the gateway's address when it joins
             at = words.index("--gateway")
             words = words[:at] + words[at + 2 :]
-        # Several gateways of one machine listen on its loopback addresses, except for their ports for nodes.
+        # Multiple gateways on one machine listen on its loopback addresses, except on the ports that nodes connect to.
         if name != "gateway" or self.settings.get("gateway_processes", 1) == 1:
             words[words.index(HOST)] = "0.0.0.0"  # a later --host overrides it
         program = super()._program(name, words, settings)

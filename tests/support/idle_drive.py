@@ -1,4 +1,4 @@
-"""Watch what an idle drive does to its disks: the commits of SQLite, and each file that a node opens."""
+"""Monitor an idle server's disk activity: SQLite commits, and every file that a node opens."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ IN_OPEN = 0x20
 IN_DELETE = 0x200
 INOTIFY_EVENT = struct.Struct("iIII")
 
-# A node reads these every few seconds or minutes, to notice a dead file system. So the kernel keeps them in memory.
+# A node reads these every few seconds or minutes to detect a dead file system, so they stay in the kernel's cache.
 ALWAYS_CACHED = {"identity.json", sealed_kit.NAME, "quarantine", "ff"}
 
 TASKS_ON_DISKS = ("clock check", "backups", "change log", "backup copies", "inventories", "scrub", "proofs")
 
 
 class DiskWatch:
-    """Notices by inotify which files and folders of the nodes are opened or deleted."""
+    """Use inotify to detect which of the nodes' files and folders are opened or deleted."""
 
     def __init__(self, cluster: Cluster) -> None:
         libc = ctypes.CDLL(None)
@@ -37,7 +37,7 @@ class DiskWatch:
         self.touched()
 
     def touched(self) -> set[str]:
-        """Return the names that were touched since the last call."""
+        """Return the names of the files and folders that were opened or deleted since the last call."""
         events = b""
         with suppress(BlockingIOError):
             while True:
@@ -48,7 +48,7 @@ class DiskWatch:
             *_, length = INOTIFY_EVENT.unpack_from(events, end)
             end += INOTIFY_EVENT.size + length
             names.add(events[end - length : end].rstrip(b"\0").decode())
-        # An event without a name is about a watched folder itself, which its parent reports by name.
+        # An event without a name refers to the watched folder itself. Its parent reports the same event by name.
         return names - ALWAYS_CACHED - {""}
 
     def close(self) -> None:
@@ -56,19 +56,19 @@ class DiskWatch:
 
 
 def commits(cluster: Cluster) -> int:
-    """Return SQLite's own count of the transactions that wrote something. Each of them flushes the disk once."""
+    """Return SQLite's own count of write transactions. Each one flushes the disk once."""
     index_header = (cluster.data / "metadata.sqlite3-shm").read_bytes()
     return int(struct.unpack_from("I", index_header, offset=8)[0])
 
 
 def live(cluster: Cluster, seconds: float) -> None:
-    """Let time pass in one step, and wait for the work on the disks that is then due."""
+    """Advance the clock in one step, and wait for the disk maintenance that becomes due."""
     cluster.advance(seconds)
     cluster.run_round(*TASKS_ON_DISKS)
 
 
 def grow_up(cluster: Cluster) -> None:
-    """Make a new drive a week old. Its nodes have then earned their trust, and their first scrub has begun."""
+    """Age a new cluster by a week, so that its nodes are fully trusted and their first scrub has started."""
     cluster.run_round(*TASKS_ON_DISKS)
     live(cluster, 7 * 86_400)
     live(cluster, 400)

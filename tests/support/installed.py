@@ -7,12 +7,12 @@ import shutil
 
 import pytest
 
-# Debian's rclone has no `serve s3`, and cannot send more than 100 WebDAV requests a second. The variable must
-# not begin with CLOUDGRPC_, because the tests remove those from their environment.
+# Debian's rclone lacks `serve s3`, and can't send more than 100 WebDAV requests a second. The environment variable's
+# name must not start with CLOUDGRPC_, because the tests remove those variables from their environment.
 NEWER_RCLONE = os.environ.get("TEST_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")
 
-# Versions of ffmpeg differ in the videos that they refuse: 7.1, as in Debian 13, refuses some that 5.1 and 9.0 accept.
-# So the variable may name several programs, with colons between.
+# Versions of ffmpeg differ in which videos they reject: 7.1 (Debian 13) rejects some that 5.1 and 9.0 accept. The
+# environment variable can therefore list several programs, separated by colons.
 NEWER_FFMPEGS = os.environ.get("TEST_FFMPEG", "/var/tmp/cloudgrpc-ffmpeg/bin/ffmpeg").split(os.pathsep)
 
 
@@ -21,7 +21,10 @@ def search_path() -> str:
 
 
 def installed(*names: str) -> str:
-    """Return the path of the first installed program. Without one, skip the test, or fail it if `CI` is set."""
+    """Return the path of the first of these programs that is installed.
+
+    If none is installed, skip the test, or fail it if `CI` is set.
+    """
     for name in names:
         if path := shutil.which(name, path=search_path()):
             return path

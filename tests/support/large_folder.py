@@ -1,4 +1,4 @@
-"""Fill a folder with many files in a moment."""
+"""Quickly fill a folder with a large number of files."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ TABLES = {
 
 
 def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
-    """Insert the rows of this many uploaded files into the database. No node has their chunks."""
+    """Insert database rows for `count` files, as if they had been uploaded. No node stores their chunks."""
     ids = [(new_id(), new_id(), new_id(), f"file{number:06}.jpg") for number in range(count)]
     rows: dict[str, list[tuple[Any, ...]]] = {
         "entry": [(e, user.user_id, folder, "file", name, name, sort_key(name), v, 1, 1) for e, v, _, name in ids],
@@ -47,7 +47,7 @@ def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
             else:
                 cursor.executemany(f"{into} ({', '.join('?' * len(columns.split()))})", rows[table])
         if cluster.database:
-            cursor.execute("ANALYZE")  # PostgreSQL would do this itself after a while
+            cursor.execute("ANALYZE")  # PostgreSQL would eventually do this by itself
         counters = f"entry_count = entry_count + {count}, version_count = version_count + {count}"
         cursor.execute(
             f"UPDATE account SET used_bytes = {count * FILE_BYTES}, {counters} WHERE account_id = '{user.user_id}'"

@@ -34,7 +34,7 @@ def prose(text: str) -> str:
 
 
 def spans(text: str) -> list[str]:
-    """Return all texts between single backticks, outside of code blocks."""
+    """Return all inline code spans (text between single backticks) outside code blocks."""
     return [span.replace("\\|", "|") for span in re.findall(r"`([^`\n]+)`", prose(text))]
 
 

@@ -1,7 +1,7 @@
-"""Find the command lines of `cloudgrpc` and of scripts/ on a page of the manual, as the words that a shell would pass.
+"""Find the `cloudgrpc` and scripts/ command lines on a manual page, and split them into words as a shell would.
 
-A page has commands in code blocks, between backticks, and in running text, such as the hints in the table of errors.
-Placeholders are replaced by sample values, so that the real parsers can read them.
+Commands can appear in code blocks, between backticks, and in running text, such as the hints in the error table.
+Placeholders are replaced with sample values, so that the real parsers can read them.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 PROGRAM = "cloudgrpc"
 
-# What can stand before the program's name.
+# Patterns that can appear before the program name.
 PROMPT = r"\w*\$ +"
 DIAGRAM_ARROW = r"\w+->>\w+: "
 CRON_SCHEDULE = r"(?:[\d*,/-]+ ){5}"
@@ -30,7 +30,8 @@ OPERATORS = re.compile(r"[();&|]+")
 REDIRECTION = re.compile(r"[<>&]*[<>][<>&]*")
 OMISSIONS = ("…", "...")
 
-# Values for the placeholders whose parser wants a number or a certain form. Any other placeholder is a valid value.
+# Sample values for placeholders that must be a number or have a particular format. Any other placeholder is already a
+# valid value.
 SAMPLES = {
     "CAPACITY_GB": "5",
     "COMMAND": "ls",
@@ -49,7 +50,11 @@ SENTENCE_WORDS = frozenset(["To", "and", "at", "does", "here", "is", "lists", "o
 
 
 class CommandLine(NamedTuple):
-    """`program`: "cloudgrpc" or the path of a script. `may_lack_arguments`: the page only names the command."""
+    """A command line found in the manual.
+
+    `program`: "cloudgrpc" or a script's path. `may_lack_arguments`: whether the page only mentions the command, rather
+    than giving it in full.
+    """
 
     program: str
     words: tuple[str, ...]
@@ -66,7 +71,7 @@ def command_lines(text: str) -> Iterator[CommandLine]:
 
 
 def _code_lines(text: str) -> Iterator[str]:
-    """Yield the lines of fenced and of indented code blocks. A line that ends in a backslash is continued."""
+    """Yield the lines of fenced and indented code blocks, joining lines that end in a backslash."""
     fenced = [block for _, block in blocks(text)]
     indented = re.findall(r"(?m)(?:^ {4}.*\n)+", prose(text))
     for block in [*fenced, *indented]:
@@ -75,7 +80,7 @@ def _code_lines(text: str) -> Iterator[str]:
 
 
 def _table_variants(text: str) -> Iterator[str]:
-    """Yield the commands of tables whose first column has the heading "`COMMAND` with", and arguments below it."""
+    """Yield commands from tables whose first column is headed "`COMMAND` with" and lists arguments."""
     for command, rows in re.findall(r"(?m)^\| `([^`]+)` with \|.*\n((?:\|.*\n)+)", text):
         for first_cell in re.findall(r"(?m)^\|([^|]*)\|", rows):
             for arguments in spans(first_cell):
@@ -83,8 +88,8 @@ def _table_variants(text: str) -> Iterator[str]:
 
 
 def _in_shell_line(line: str) -> Iterator[CommandLine]:
-    """Yield the commands of a line. A program without arguments is left out, as the page may only name its file."""
-    # Other lines may be in any language, with quotes that a shell could not read.
+    """Yield the commands in a line. Skip a program without arguments, since it may just be a file name."""
+    # Other lines could be in any language, with quoting that a shell can't parse.
     if not re.search(r"(?:^|[ /(])cloudgrpc |scripts/\w+\.py", line):
         return
     for words in _simple_commands(LEADER.sub("", line)):
@@ -98,7 +103,7 @@ def _in_shell_line(line: str) -> Iterator[CommandLine]:
 
 
 def _simple_commands(line: str) -> list[list[str]]:
-    """Split a line of the shell at its operators, and drop its redirections and its comment."""
+    """Split a shell line at its operators, and drop any redirections and comment."""
     lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
     lexer.whitespace_split = True
     commands: list[list[str]] = [[]]
@@ -119,7 +124,7 @@ def _in_running_text(text: str) -> Iterator[CommandLine]:
         phrase = SENTENCE_END.split(found[1])[0]
         words = takewhile(lambda word: word not in SENTENCE_WORDS, shlex.split(phrase.replace("'", "")))
 
-        # A fact that is joined to a word, as in "status{which}", stands for further arguments.
+        # A placeholder attached to a word, as in "status{which}", stands for additional arguments.
         arguments = [re.sub(r"(?<=\w)\{\w+\}$", "", word) for word in words]
         yield _with_samples(PROGRAM, arguments)._replace(may_lack_arguments=True)
 

@@ -1,4 +1,4 @@
-"""Make real pictures, videos and PDFs, as cameras and phones write them."""
+"""Generate real images, videos and PDFs, like the ones that cameras and phones produce."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 import pillow_heif
 from PIL import ExifTags, Image, ImageChops, ImageDraw
 
-CAMERA = (4000, 3000)  # with `grain=CAMERA_GRAIN` about 3 MB
+CAMERA = (4000, 3000)  # about 3 MB with `grain=CAMERA_GRAIN`
 CAMERA_GRAIN = 14
 DOUALA = (4.05, 9.7)
 # How a camera stores an upright scene for each value of EXIF's Orientation.
@@ -39,7 +39,7 @@ def scene(size: tuple[int, int] = (640, 480), seed: int = 0, grain: int = 0) -> 
         x, top, reach = chance.uniform(0, width), chance.uniform(0.5, 0.9) * height, chance.uniform(0.2, 0.6) * width
         colour = (chance.randrange(20, 200), chance.randrange(90, 190), chance.randrange(10, 80))
         pen.ellipse((x - reach, top, x + reach, top + height), colour)
-    for step in (1, 6, 24) if grain else ():  # detail at several scales, so that it survives shrinking as in a photo
+    for step in (1, 6, 24) if grain else ():  # multi-scale detail survives downscaling, as in a real photo
         coarse = (width // step + 1, height // step + 1)
         noise = Image.frombytes("L", coarse, chance.randbytes(coarse[0] * coarse[1]))
         noise = noise.point(lambda value: value * grain // 128).resize(size, Image.Resampling.BILINEAR)
@@ -48,7 +48,7 @@ def scene(size: tuple[int, int] = (640, 480), seed: int = 0, grain: int = 0) -> 
 
 
 def is_upright(picture: bytes) -> bool:
-    """Return whether a picture of a `scene`, or its middle square, has the sun at the upper left."""
+    """Return whether an image of a `scene`, or its central square, has the sun at the upper left."""
     with Image.open(io.BytesIO(picture)) as image:
         quarter = min(image.size) // 4
         spot = (image.width // 2 - quarter, image.height // 2 - quarter)
@@ -65,7 +65,10 @@ def jpeg(
     orientation: int = 1,
     position: tuple[float, float] | None = None,
 ) -> bytes:
-    """Return a photo of a `scene`. `size` is as it is shown; `position` is north and east in degrees."""
+    """Return a JPEG photo of a `scene`.
+
+    `size`: the displayed size. `position`: the location, in degrees north and east.
+    """
     picture, exif = scene(size, seed, grain), Image.Exif()
     exif[ExifTags.Base.Make], exif[ExifTags.Base.Orientation] = "TECNO", orientation
     if taken is not None:
@@ -78,7 +81,7 @@ def jpeg(
 
 
 def heic(taken: str | None = "2024:03:15 18:30:12", *, orientation: int = 1, **options: object) -> bytes:
-    """Return the photo of `jpeg` as HEIC."""
+    """Return the same photo as `jpeg`, in HEIC format."""
     with Image.open(io.BytesIO(jpeg(taken, orientation=orientation))) as photo:
         heif, file = pillow_heif.from_bytes("RGB", photo.size, photo.tobytes()), io.BytesIO()
         heif[0].info.update(options)
@@ -87,7 +90,7 @@ def heic(taken: str | None = "2024:03:15 18:30:12", *, orientation: int = 1, **o
 
 
 def encoded(picture: Image.Image, kind: str, **options: object) -> bytes:
-    """Return a picture as "PNG", "WEBP", "GIF", "PDF" or another format of Pillow."""
+    """Encode an image as "PNG", "WEBP", "GIF", "PDF" or any other format that Pillow supports."""
     file = io.BytesIO()
     picture.save(file, kind, **options)
     return file.getvalue()
@@ -105,7 +108,10 @@ def video(
     is_hevc: bool = False,
     position: tuple[float, float] | None = None,
 ) -> bytes:
-    """Return a film of a `scene`: H.264, or VP8 for "webm". `is_turned`: the phone was held upright. Needs ffmpeg."""
+    """Return a video of a `scene`, encoded as H.264, or as VP8 for "webm". Requires ffmpeg.
+
+    `is_turned`: whether the phone was held upright.
+    """
     picture = scene(size, seed)
     tags = [f"creation_time={taken}"] if taken else []
     tags += [f"location={position[0]:+08.4f}{position[1]:+09.4f}/"] if position else []
@@ -134,13 +140,16 @@ def box(kind: bytes, *content: bytes) -> bytes:
 
 
 def bare_video(created_s: int, *boxes: bytes, seconds: int = 3) -> bytes:
-    """Return an MP4 without frames, which was made at this Unix time."""
+    """Return an MP4 with no frames, whose creation time is the Unix timestamp `created_s`."""
     header = box(b"mvhd", struct.pack(">5I", 0, created_s + 2_082_844_800, 0, 600, 600 * seconds), bytes(80))
     return box(b"ftyp", b"mp42", bytes(4)) + box(b"mdat", bytes(99)) + box(b"moov", header, *boxes)
 
 
 def live_video(taken: str = "2024-03-15T18:30:12+0100", film: bytes = b"") -> bytes:
-    """Return the video of a Live Photo. `film`: an MP4 that ends with its index; without one, it has no frames."""
+    """Return the video part of a Live Photo.
+
+    `film`: an MP4 with its index at the end. If it's omitted, the video has no frames.
+    """
     keys = box(b"keys", box(b"mdta", b"com.apple.quicktime.content.identifier"))
     tags = box(b"free", keys, box(b"ilst", box(b"data", struct.pack(">II", 1, 0), taken.encode())))
     film = film or bare_video(1_700_000_000)

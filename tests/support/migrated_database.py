@@ -1,7 +1,7 @@
-"""Migrate an empty database once, so that each test cluster can begin with a copy.
+"""Migrate an empty database once, so that each test cluster can start from a copy.
 
-The migrations are two thirds of a new gateway's start. They run in a process of their own, because the models of one
-process are bound to one database, which a test may be using.
+Migrations account for two thirds of a new gateway's start-up time. They run in a separate process, because a process's
+models are bound to a single database, which a test may be using.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ database.close()
 
 
 def place_in(data_folder: Path) -> None:
-    """Put a database with today's schema into a data folder that has none. It belongs to no cluster yet."""
+    """Copy a migrated database into a data folder that has none. It doesn't belong to a cluster yet."""
     file = data_folder / SQLITE_FILE
     if not file.exists():
         file.touch(mode=0o600)
@@ -41,7 +41,7 @@ def place_in(data_folder: Path) -> None:
 
 
 def migrate_postgres(database: Database) -> None:
-    """Give an empty PostgreSQL database today's schema. It belongs to no cluster yet."""
+    """Migrate an empty PostgreSQL database to the current schema. It doesn't belong to a cluster yet."""
     with tempfile.TemporaryDirectory() as folder:
         _migrate(folder, {"host": database.host, "port": database.port, "name": database.name, "user": database.user})
 

@@ -1,6 +1,7 @@
-"""Give the program clocks that a test moves, together with the timers of its event loops.
+"""Clocks that a test can move, along with the timers of the program's event loops.
 
-They run on as the machine's do, plus two offsets. These lie in a file, so that all processes of a cluster share them.
+The clocks follow the machine's clocks, plus two offsets. The offsets are stored in a file so that all of a cluster's
+processes share them.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 FILE = "clock"
-MOVED = signal.SIGURG  # tells a process to look at its timers; one that is still starting ignores it
+MOVED = signal.SIGURG  # tells a process to recheck its timers; ignored during start-up
 PASSED, WRONG = range(2)
 
 
@@ -32,14 +33,14 @@ class MovedClock(MachineClocks):
         self._loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()
 
     def advance(self, seconds: float) -> None:
-        """Let time pass. Sleeps and timeouts that it covers end as soon as their event loop runs."""
+        """Advance the clock. Sleeps and timeouts that become due fire as soon as their event loop runs."""
         self._offsets_us[PASSED] += round(seconds * 1_000_000)
         for loop in list(self._loops):
-            with contextlib.suppress(RuntimeError):  # it is closed
+            with contextlib.suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(lambda: None)
 
     def set_wrong(self, ahead_s: float) -> None:
-        """Make the wall clock wrong. No time passes."""
+        """Skew the wall clock without letting any time pass."""
         self._offsets_us[WRONG] = round(ahead_s * 1_000_000)
 
     @property
@@ -60,7 +61,10 @@ class MovedClock(MachineClocks):
         return super().running_s() + self._offsets_us[PASSED] / 1_000_000
 
     def synchronized(self) -> int | None:
-        """Confirm time that has passed, as a time server would. Otherwise a move of days would count as a jump."""
+        """Confirm the elapsed time, as a time server would.
+
+        Otherwise, advancing by several days would be treated as a clock jump.
+        """
         return self.wall() if self._offsets_us[PASSED] and not self._offsets_us[WRONG] else None
 
     def new_loop(self) -> asyncio.AbstractEventLoop:
@@ -74,7 +78,10 @@ class _Loop(asyncio.SelectorEventLoop):
 
 
 def _move_uvloop() -> None:  # noqa: C901 - two small classes, which only servers need
-    """Let uvloop's timers follow the clock. It keeps their time in C, so each is set again after a move."""
+    """Make uvloop's timers follow the test clock.
+
+    uvloop tracks timer deadlines in C, so every timer is rescheduled after the clock moves.
+    """
     import uvloop
 
     real_later = uvloop.Loop.call_later
@@ -120,6 +127,6 @@ def _move_uvloop() -> None:  # noqa: C901 - two small classes, which only server
 
 
 def install(folder: Path) -> None:
-    """Make the server in this process run by the clocks in this folder."""
+    """Make the server in this process use the clocks stored in this folder."""
     clock.use(MovedClock(folder))
     _move_uvloop()

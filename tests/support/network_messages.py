@@ -1,13 +1,13 @@
-"""List the SMS of the mobile money networks, each with the facts that it states.
+"""Sample SMS messages from mobile money networks, each with the facts it contains.
 
-The layouts follow the samples in public parsers and their tests. All names, numbers, IDs and amounts are invented.
+The formats are based on the samples in public parsers and their tests. All names, numbers, IDs and amounts are made up.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-# These are the seller's places to pay.
+# The seller's payment numbers.
 OWN_NUMBERS = ("+237 690 000 900", "600900")
 
 CURRENCIES = {
@@ -29,7 +29,7 @@ CURRENCIES = {
 
 @dataclass(frozen=True)
 class Sample:
-    """An SMS about 1,500 units, which leave a balance of 9,500 on 28 December 2026 at 09:12."""
+    """An SMS about a transaction of 1,500 on 28 December 2026 at 09:12, leaving a balance of 9,500."""
 
     network: str
     country: str
@@ -46,14 +46,14 @@ class Sample:
         return CURRENCIES[self.country]
 
     def text(self, *, name: str = "PAYER", note: str = "storage") -> str:
-        """Return the SMS. The payer can choose `name` and `note`."""
+        """Return the SMS text. `name` and `note` are the parts that the payer controls."""
         return self.template.format(id=self.transaction_id, other_id=self.other_id, name=name, note=note)
 
     def __str__(self) -> str:
         return f"{self.network} {self.country} {self.transaction_id}"
 
 
-# The seller gets these in a known layout.
+# Payment SMS messages that the seller receives, in known formats.
 RECEIPTS = (
     Sample(
         "M-Pesa",
@@ -341,7 +341,7 @@ RECEIPTS = (
     ),
 )
 
-# These receipts are shortened or have no listed layout, so they are read by their wording.
+# Payment SMS messages that are truncated or in an unknown format, so they're parsed by their wording.
 OTHER_RECEIPTS = (
     Sample(
         "Airtel Money",
@@ -386,7 +386,7 @@ OTHER_RECEIPTS = (
     ),
 )
 
-# The payer gets these. `other_id` is the ID that a payee on another network sees.
+# Messages that the payer receives. `other_id` is the ID that a payee on another network sees.
 PAYMENTS = (
     Sample(
         "M-Pesa",
@@ -561,7 +561,7 @@ PAYMENTS = (
     ),
 )
 
-# `other_id` is the transaction that is undone.
+# `other_id` is the ID of the reversed transaction.
 REVERSALS = (
     Sample(
         "M-Pesa",

@@ -1,4 +1,4 @@
-"""Start, stop, freeze and kill processes of the real program, and find free ports for them."""
+"""Start, stop, freeze and kill real CloudGrpc processes, and find free ports for them."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from support.waiting import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-FAULTS = ROOT / "tests" / "support" / "faults"  # holds the launchers
+FAULTS = ROOT / "tests" / "support" / "faults"  # contains the launchers
 DISK = "/var/tmp"  # some systems keep /tmp in memory
 HOST = "127.0.0.1"
 
 
 class Program:
-    """One process of a test cluster. It can be started again after its end."""
+    """One process in a test cluster. It can be restarted after it exits."""
 
     def __init__(self, name: str, words: list[str], environment: dict[str, str], logs: Path) -> None:
         self.name = name
@@ -39,11 +39,11 @@ class Program:
         self.out = logs / f"{name}.out"
         self.err = logs / f"{name}.err"
         self.launcher: Path | None = None
-        # These are variables for `processes/launcher.py`, which gives the process a moved clock and other controls.
+        # Environment variables for `processes/launcher.py`, which adds the test clock and other controls.
         self.controls: dict[str, str] = {}
-        # This command, such as nsenter, runs first and replaces itself with the program.
+        # A wrapper command, such as nsenter, that runs first and then execs the program.
         self.prefix: list[str] = []
-        # A test of the start-up itself turns this off, so that the process does its own imports.
+        # Tests of start-up itself turn this off, so that the process does its own imports.
         self.may_fork = True
         self._process: forked.Process | None = None
         self._said_before = 0
@@ -82,16 +82,13 @@ class Program:
 
     @property
     def said(self) -> str:
-        """What the process has printed since its last start."""
+        """The process's standard output since it was last started."""
         with self.out.open("rb") as out:
             out.seek(self._said_before)
             return out.read().decode(errors="replace")
 
     def wait(self, seconds: float = PATIENCE_S) -> int:
-        """Wait until the process has ended.
-
-        Return its exit code, or the negative number of the signal that ended it.
-        """
+        """Wait for the process to exit, and return its exit code, or -N if it was killed by signal N."""
         return self._running().wait(seconds)
 
     def stop(self, seconds: float = PATIENCE_S) -> int:
@@ -130,7 +127,7 @@ def run_to_end(command: list[str], timeout_s: float = 120, **options: Any) -> su
 
 
 def kill_all(programs: Iterable[Program]) -> None:
-    """Kill all processes first and then wait for them, because each takes a moment to end."""
+    """Kill all the processes before waiting for any of them, because each takes a moment to exit."""
     processes = [program._process for program in programs if program._process is not None]
     for process in processes:
         process.kill()
@@ -139,15 +136,14 @@ def kill_all(programs: Iterable[Program]) -> None:
 
 
 def package_index_environment() -> dict[str, str]:
-    """Return an environment in which pip finds the developer's settings.
+    """Return an environment in which pip can find the developer's configuration.
 
-    tests/conftest.py hides them from all other programs.
+    tests/conftest.py hides that configuration from all other programs.
     """
     return {key: value for key, value in os.environ.items() if key != "XDG_CONFIG_HOME"}
 
 
-# These ports are below the range that systems use for outgoing connections. Such a connection could take the port of a
-# node that is stopped.
+# These ports are below the ephemeral range, so an outgoing connection can't take the port of a stopped node.
 PORTS = range(20_000, 32_000)
 _given_ports: set[int] = set()
 
@@ -159,7 +155,7 @@ def free_port() -> int:
 def free_ports(count: int) -> int:
     """Return the first of `count` consecutive free ports.
 
-    A port is returned only once, and never to two test runs at the same time.
+    Each port is handed out only once, and never to two concurrent test runs.
     """
     while True:
         first = random.choice(PORTS)
@@ -170,9 +166,9 @@ def free_ports(count: int) -> int:
 
 
 def _is_ours(port: int) -> bool:
-    """Return whether this process can reserve a port.
+    """Try to reserve a port for this process, and return whether that succeeded.
 
-    Each port is a byte in a shared file, which one process can lock.
+    Each port corresponds to one byte of a shared file, which only one process can lock.
     """
     try:
         fcntl.lockf(_port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
@@ -183,7 +179,7 @@ def _is_ours(port: int) -> bool:
 
 @functools.cache
 def _port_locks() -> int:
-    """Return the shared lock file. It must stay open, because closing it would release all locks."""
+    """Return the shared lock file's descriptor. Keep it open, because closing it releases all the locks."""
     path = Path(DISK) / f"cloudgrpc-ports-{os.getuid()}"
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
@@ -196,8 +192,8 @@ def _is_free(port: int) -> bool:
 
 
 def answers(port: int) -> bool:
-    """Return whether a gRPC server answers on this port within 0.3 s."""
-    if not _is_heard(port):  # gRPC would detect this, too, but would wait 0.2 s before it tries again
+    """Return whether a gRPC server responds on this port within 0.3 s."""
+    if not _is_heard(port):  # gRPC would notice too, but would wait 0.2 s before retrying
         return False
     with closing(grpc.insecure_channel(f"{HOST}:{port}", options=rpc.CHANNEL_OPTIONS)) as channel:
         try:

@@ -1,7 +1,7 @@
-"""Add a generated language to a copy of the project, as a translator would. This is known as pseudo-localization.
+"""Add a generated language to a copy of the project, as a translator would (pseudo-localisation).
 
-Its words are the English ones, about a third longer and without a letter of ASCII. So every plain word that a screen or
-a mail still shows has escaped translation.
+Its words are the English ones, made about a third longer and with no ASCII letters. So any plain word that still
+appears on a screen or in an email has been missed in translation.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from support.program import ROOT
 # Ukrainian has three plural forms, and its dates and units have no Latin letters.
 CODE = "uk"
 
-# Each plural form ends in its own mark. They are the forms for 1, for 2 and for 5.
+# A distinct suffix for each plural form: the forms for 1, 2 and 5.
 FORM_MARKS = "¹²³"
 
 ACCENTED = "àƀçďéƒĝĥíĵķĺḿñöṕɋŕšţüṽŵẋýž"
@@ -36,7 +36,7 @@ def pseudo(english: str) -> str:
 
 
 def build_copy(copy: Path) -> Path:
-    """Copy the project, translate only the customers' file, and build the page. Return the language's folder."""
+    """Copy the project, translate only customers.po, and build the web app. Return the language's folder."""
     for name in ("cloudgrpc", "scripts"):
         shutil.copytree(ROOT / name, copy / name)
     for path in filter(Path.is_file, ROOT.glob("[!.]*")):
@@ -51,7 +51,10 @@ def build_copy(copy: Path) -> Path:
 
 
 def _run(copy: Path, code: str) -> None:
-    """Call a script's function. Started as a program, the script would first install all packages for the copy."""
+    """Call a function from a script.
+
+    Running the script as a program would first install all the packages for the copy.
+    """
     variables = {**os.environ, "PYTHONPATH": os.pathsep.join([str(copy), str(copy / "scripts")])}
     subprocess.run([sys.executable, "-c", code], cwd=copy, env=variables, check=True)
 

@@ -1,10 +1,9 @@
-"""End all processes that a test run has started when the run ends, even if it was killed.
+"""Kill every process that a test run started when the run ends, even if the run itself was killed.
 
-Every process that a run starts inherits the run's ID in an environment variable. A separate watcher process reads from
-a pipe that only the run holds open. When the pipe closes, the watcher kills every process with this ID and removes the
-run's folders.
+Each process inherits the run's ID in an environment variable. A separate watcher process reads from a pipe that only
+the run keeps open. When the pipe closes, the watcher kills every process with that ID and removes the run's folders.
 
-Runs can be nested: scripts/test.py, pytest and each of its workers have their own ID and watcher.
+Runs can be nested: scripts/test.py, pytest and each pytest worker have their own ID and watcher.
 """
 
 from __future__ import annotations
@@ -20,19 +19,20 @@ import uuid
 from contextlib import suppress
 from pathlib import Path
 
-# The Python that runs scripts/test.py does not have psutil. It needs none, because the watcher runs in another Python.
+# The interpreter that runs scripts/test.py doesn't have psutil. That's fine, because the watcher runs in a different
+# interpreter.
 with suppress(ImportError):
     import psutil
 
-MARK = "TEST_RUNS"  # environment variable with the IDs of all runs to which a process belongs
+MARK = "TEST_RUNS"  # environment variable listing the IDs of the runs that a process belongs to
 ENDED_WELL = "ended well"
 POSTGRES_S = 10  # time for PostgreSQL to remove its shared memory before it is killed
 
 
 class Reaper:
-    """Marks all processes that this process starts from now on, and starts the watcher.
+    """Marks every process that this process starts from now on, and starts the watcher.
 
-    `python`: a Python that has psutil.
+    `python` is an interpreter that has psutil installed.
     """
 
     def __init__(self, python: Path | str = sys.executable) -> None:
@@ -44,7 +44,7 @@ class Reaper:
             cwd="/",
             env=unmarked,
             stdin=subprocess.PIPE,
-            # Otherwise, a program that reads this process's output would also wait for the watcher.
+            # Otherwise, a program reading this process's output would also wait for the watcher to exit.
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             start_new_session=True,
@@ -61,7 +61,7 @@ class Reaper:
         self._tell(str(folder))
 
     def close(self) -> None:
-        """Kill all remaining processes of this run, and wait until they have ended."""
+        """Kill this run's remaining processes, and wait for them to exit."""
         self._tell(ENDED_WELL)
         self._watcher.communicate()
 
@@ -72,7 +72,7 @@ class Reaper:
 
 
 def mark() -> dict[str, str]:
-    """Return the environment variable with the run IDs, for processes that do not inherit the whole environment."""
+    """Return the run IDs variable, for processes that don't inherit the whole environment."""
     return {key: value for key, value in os.environ.items() if key == MARK}
 
 
@@ -85,9 +85,9 @@ def watch(run: str) -> None:
 
 
 def end_all(run: str) -> None:
-    """Kill all processes of a run.
+    """Kill all of a run's processes.
 
-    Repeat this until none is left, because a process may have just started another one.
+    Repeat until none are left, because a process may have just started another.
     """
     polite_until = time.monotonic() + POSTGRES_S
     while processes := marked(run):
@@ -102,7 +102,7 @@ def end_all(run: str) -> None:
 def marked(run: str) -> list[psutil.Process]:
     found = []
     for process in psutil.process_iter():
-        with suppress(psutil.Error):  # the process has ended, or belongs to another user
+        with suppress(psutil.Error):  # the process has exited, or belongs to another user
             if run in process.environ().get(MARK, "").split():
                 found.append(process)
     return found

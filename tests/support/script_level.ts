@@ -1,7 +1,7 @@
-/** Print what the given bundles use that Chrome 88, Firefox 98 or Safari 15.4 lack, one line each. */
+/** Print each feature in the given bundles that Chrome 88, Firefox 98 or Safari 15.4 doesn't support, one per line. */
 import { parse } from "acorn";
 
-// The page supplies these in lib/old_browsers.ts. These bundles run without it.
+// The web app polyfills these in lib/old_browsers.ts, but the worker bundles below run without the polyfills.
 const SUPPLIED = "at findLast findLastIndex hasOwn throwIfAborted timeout requestSubmit".split(" ");
 const WITHOUT_SUPPLY = /\/(sw|worker)\.js$/;
 const LACKING = [
@@ -17,7 +17,7 @@ function faultOf(node: any, names: string[]): string | undefined {
   if (node.regex && /\(\?<[=!]/.test(node.regex.pattern)) return `a lookbehind in /${node.regex.pattern}/`;
   if (node.regex?.flags.includes("d")) return "the flag d";
   if (node.operator === "in" && node.left.type === "PrivateIdentifier") return "#name in";
-  const isCall = /^(Call|New)Expression$/.test(node.type) && !node.optional; // `f?.()` expects that it may be missing
+  const isCall = /^(Call|New)Expression$/.test(node.type) && !node.optional; // `f?.()` allows for a missing function
   const name = isCall && (node.callee.property ?? node.callee).name;
   return names.includes(name) ? `${name}()` : undefined;
 }

@@ -1,7 +1,7 @@
-"""The settings in which test clusters differ from production, each with its reason.
+"""The settings that differ between test clusters and production, each with its reason.
 
-A topic's story changes only `unavoidable_changes`. Other clusters also get QUICK, UNLIMITED and TRUSTING, which can
-hide faults. So a promise that depends on one of these settings needs a test with `production=True`.
+A topic's scenario test only applies `unavoidable_changes`. Other clusters also get `QUICK`, `UNLIMITED` and `TRUSTING`,
+which can hide bugs. So any guarantee that depends on one of these settings needs a test with `production=True`.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from support.program import free_port
 
 
 def unavoidable_changes() -> dict[str, object]:
-    """Return the only settings in which the cluster of a story differs from production."""
+    """Return the only settings that differ between a scenario test's cluster and production."""
     return {
-        # Several gateways run on this machine at once, so each needs a port of its own.
+        # Several gateways run on this machine concurrently, so each needs its own port.
         "web_port": free_port(),
-        # By default a node offers at most what is free on its disk, so a test's result would depend on the machine.
+        # By default a node offers no more than its disk's free space, so test results would depend on the machine.
         "node_disk_grows": True,
     }
 
 
 QUICK: dict[str, object] = {
-    # These intervals are short, so that a test on the real clock does not wait for minutes or hours.
-    # `offline_after_s` and `node_timeout_s` keep their defaults, because a busy machine can stall a node for seconds.
+    # Short intervals, so that tests on the real clock don't wait for minutes or hours. `offline_after_s` and
+    # `node_timeout_s` keep their defaults, because a busy machine can stall a node for seconds.
     "cluster_heartbeat_s": 0.3,
     "upkeep_round_s": 0.6,
     "upkeep_repair_delay_s": 1,
@@ -31,13 +31,14 @@ QUICK: dict[str, object] = {
     "upkeep_inventory_s": 1,
     # Some tests give a node a disk of a few megabytes.
     "node_disk_reserve_mb": 1,
-    # Without a cache, every read meets what a test has done to the nodes.
+    # Disable the cache, so that every read sees what the test has done to the nodes.
     "cache_size_mb": 0,
-    # Without small copies of videos, no player changes its source during a test.
+    # Disable reduced-size video copies, so that the player doesn't switch source during a test.
     "previews_video_copy_mb": 0,
-    # With these short rounds, the change log would mix with the chunks that a test counts, damages or crashes at.
+    # With such frequent maintenance runs, change log chunks would get mixed up with the chunks that a test counts,
+    # corrupts or triggers a crash on.
     "upkeep_backup_s": 0,
-    # The report of a failed test ends with the logs.
+    # The logs are appended to the report of a failed test.
     "logging_level": "debug",
 }
 
@@ -51,31 +52,32 @@ UNLIMITED = {
 }
 
 TRUSTING = {
-    # Nodes may offer more than the tests' disk holds.
+    # Let nodes offer more space than the test disk has.
     "node_disk_grows": True,
-    # Proofs read chunks back by chance, which would find a test's damage before the code that it tests.
+    # Storage proofs read back random chunks, so they could find a test's deliberate damage before the code under test
+    # does.
     "cluster_proof_s": 0,
 }
 
-# A test passes one of the following sets to override QUICK.
+# A test can pass one of the following presets to override `QUICK`.
 
-# The gateway has its cache, also on a small disk.
+# Enable the gateway's cache, even on a small disk.
 CACHED: dict[str, Any] = {"cache_size_mb": 256, "cache_disk_reserve_mb": 16}
 
 # The gateway keeps backups and the change log on its nodes, as in production.
 LOGGED: dict[str, Any] = {"upkeep_backup_s": 3600}
 
-# These suit clusters that live long, and whose tests seldom wait for maintenance.
+# For long-lived clusters whose tests rarely wait for maintenance.
 UNHURRIED: dict[str, Any] = {"cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
 
-# These suit tests that need no maintenance, or that run its rounds themselves. With the intervals of QUICK, an idle
-# gateway uses a tenth of a CPU core.
+# For tests that don't need maintenance, or that trigger it themselves. With the `QUICK` intervals, an idle gateway uses
+# a tenth of a CPU core.
 CALM: dict[str, Any] = {
     **LOGGED,
     "upkeep_round_s": 3600,
     "upkeep_inventory_s": 36000,
     "cluster_heartbeat_s": 5,
     "cluster_offline_after_s": 3600,
-    # A busy machine may not run a node for seconds.
+    # A busy machine can stall a node for seconds.
     "cluster_node_timeout_s": 20,
 }

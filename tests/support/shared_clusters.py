@@ -1,7 +1,8 @@
-"""Make sure that a test leaves no queue, clock or mode behind on a cluster that later tests use.
+"""Stop tests from leaving queued jobs, a wrong clock or a changed mode on a shared cluster.
 
-Such a remainder fails some later test, depending on the order of the run. A clock or a mode fails the test that left
-it. Jobs are deleted instead, because any upload or notice adds some, and waiting for them would take seconds.
+Leftover state makes some later test fail, depending on the test order. So a test that leaves a wrong clock or a changed
+mode fails itself. Jobs are deleted instead, because every upload or notification adds some, and waiting for them would
+take seconds.
 """
 
 from __future__ import annotations
@@ -17,12 +18,12 @@ if TYPE_CHECKING:
 
 READ_ONLY = "SELECT 1 FROM cluster WHERE restored_at IS NOT NULL OR is_stopped"
 
-# A job's key is its kind and its subject.
+# A job's kind and subject.
 JobKey = tuple[str, str]
 
 
 class SharedCluster:
-    """A cluster that the tests of one file use, one after another."""
+    """A cluster shared by the tests in one file, which use it one at a time."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -30,11 +31,14 @@ class SharedCluster:
         self._reported: list[str] = []
 
     def begin_test(self) -> None:
-        """Note the jobs that the module's fixtures have added. They are kept, because any test may wait for them."""
+        """Record the jobs added by the module's fixtures. They're kept because any test may wait for them."""
         self._jobs_of_fixtures = self._jobs()
 
     def end_test(self) -> list[str]:
-        """Delete the test's jobs, and name what else it has left. No test is blamed for what an earlier one left."""
+        """Delete the test's jobs and return a list of any other state it left behind.
+
+        Anything already reported for an earlier test is left out.
+        """
         with self._cluster.polling():
             self._delete(self._jobs() - self._jobs_of_fixtures)
             found = self._remainders()
@@ -53,7 +57,7 @@ class SharedCluster:
         return found
 
     def _has_database(self) -> bool:
-        """Without a running gateway, the database may not exist yet."""
+        """Return whether the gateway is running. If it isn't, the database may not exist yet."""
         gateway = self._cluster.programs.get("gateway")
         return gateway is not None and gateway.is_running
 
@@ -63,12 +67,12 @@ class SharedCluster:
         return set(self._cluster.rows("SELECT kind, subject FROM job"))
 
     def _delete(self, jobs: set[JobKey]) -> None:
-        """Delete jobs, and the notices that wait for them. An attempt that is running ends as usual."""
+        """Delete jobs and their pending notifications. An attempt that's already running finishes normally."""
         if not jobs or not self._has_database():
             return
         mark = "%s" if self._cluster.database else "?"
         mails = [(subject,) for kind, subject in jobs if kind == MAIL.name]
-        # Each row has its own transaction, because a longer one could deadlock with the gateway on PostgreSQL.
+        # Use one transaction per row, because a longer one could deadlock with the gateway on PostgreSQL.
         with self._cluster.polling():
             for mail in mails:
                 self._execute(f"DELETE FROM notice WHERE notice_id = {mark}", mail)

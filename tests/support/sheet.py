@@ -1,4 +1,4 @@
-"""Copy a recovery code from a terminal, as an operator does."""
+"""Copy a recovery code from a terminal, as an admin would."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ GROUP_QUESTION = r"groupe? (\d) [^\r\n]*: "
 
 
 def copy_code(screen: pexpect.spawn[str]) -> str:
-    """Wait for the sheet, confirm its code, and return it."""
+    """Wait for the recovery sheet, then confirm and return its code."""
     screen.expect(CODE)
     return confirm_code(screen)
 
 
 def confirm_code(screen: pexpect.spawn[str]) -> str:
-    """Confirm the code that the screen has just matched, and return it."""
+    """Confirm and return the recovery code that `screen` has just matched."""
     code = str(screen.after)
     screen.expect(r"(Enter|Entrée)\. ")
     screen.sendline("")

@@ -1,4 +1,4 @@
-"""Find words about buying, which a drive that sells nothing must not show."""
+"""Find sales-related words, which must not appear on a server that doesn't sell storage."""
 
 import re
 

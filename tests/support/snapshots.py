@@ -1,4 +1,4 @@
-"""Compare the database and a node's disk before and after a call, to prove that it changed nothing."""
+"""Compare the database and a node's disk before and after a request, to prove that nothing changed."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 Dump = dict[str, list[object]]  # table name -> rows
 
-# Tables and columns that may change: events about refused calls, and the cluster's own maintenance data.
+# Tables and columns that are allowed to change: events for rejected requests, and the cluster's maintenance data.
 UNWATCHED = {"event", "sqlite_sequence", "pace", "lease", "named_lock", "overload_warning", "media", "change_mark"}
 UNWATCHED_COLUMNS = {"inventory_at", "last_used_at"}
-# Error codes for items that do not exist, for methods whose code is not `not_found`.
+# The error code for a missing item, for each method that doesn't use `not_found`.
 CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}
 CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/UnshareFile"], "share_unknown")
 CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
@@ -51,12 +51,13 @@ ID_FIELDS = (
 
 
 class Watch:
-    """Compares every row of every table, and the chunk files on the disk of node1."""
+    """Detects changes to the database rows and to the chunk files on node1's disk."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._connection = cluster._connect()
         self._disk = os.open(cluster.node_folder("node1"), os.O_RDONLY)
-        self._names = [b".", *(one.name.encode() for one in os.scandir(self._disk))]  # the time of "." shows new names
+        # the mtime of "." reveals new entries
+        self._names = [b".", *(one.name.encode() for one in os.scandir(self._disk))]
         self._seen: tuple[int, Dump] = (-1, {})
 
     def close(self) -> None:
@@ -64,9 +65,9 @@ class Watch:
         os.close(self._disk)
 
     def look(self) -> Dump:
-        """Return all rows of all tables, and the chunk files.
+        """Return a snapshot of the database rows and the chunk files.
 
-        Read the tables only if the database has changed since the last call.
+        The tables are only read again if the database has changed since the last call.
         """
         (version,) = self._connection.execute("PRAGMA data_version").fetchone()
         if version != self._seen[0]:
@@ -95,7 +96,7 @@ class Watch:
 
 
 def about(person: Person, everything: Dump) -> list[str]:
-    """Return the rows that contain an ID, a token or a name of this user."""
+    """Return the rows that contain any of this user's IDs, tokens or names."""
     words, rows = person.words, (repr(row) for table in everything.values() for row in table)
     return sorted(row for row in rows if any(word in row for word in words))
 
@@ -106,14 +107,14 @@ def check_refused(outcome: Outcome, status: str, code: str, because: str) -> Non
 
 
 def check_told_nothing(outcome: Outcome, person: Person, because: str, asked: bytes = b"") -> None:
-    """Check that the result of a call contains no data of this user, except what the caller had sent itself."""
+    """Check that a response contains none of this user's data, apart from what the caller sent."""
     leaked = [word for word in person.words if word and word.encode() in outcome.told and word.encode() not in asked]
     assert not leaked, f"{because}: told {leaked}: {outcome}"
 
 
 def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Message]:
-    """Return copies of the messages with this ID in every field that accepts an ID."""
-    if name == "SharingService/CreateLink":  # it takes only one of file_id, file_ids and album_id
+    """Return copies of the messages with every ID field set to `entry_id`."""
+    if name == "SharingService/CreateLink":  # accepts only one of file_id, file_ids and album_id
         return with_fields(messages, file_id=entry_id)
     if name == "HistoryService/PreviewDeletion":  # it takes only one field, and skips unknown file_ids
         return with_fields(messages, older_versions_of=entry_id)

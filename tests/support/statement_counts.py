@@ -1,4 +1,7 @@
-"""Count the statements that PostgreSQL runs and plans for the usual requests. A test and the benchmark use this."""
+"""Count the statements that PostgreSQL runs and plans for typical requests.
+
+Used by a test and by the benchmark.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,9 @@ AIMS = {IDLE: Counts(30, 10), POLL: Counts(12, 2), SCREEN: Counts(28, 4), SAVE: 
 
 
 class CountingPostgres(Postgres):
-    """A server with the default settings and pg_stat_statements, which leaves out what triggers run."""
+    """A PostgreSQL server with default settings and pg_stat_statements, which doesn't count statements run by
+    triggers.
+    """
 
     settings = ("shared_preload_libraries=pg_stat_statements", "pg_stat_statements.track_planning=on")
 
@@ -42,20 +47,20 @@ class CountingPostgres(Postgres):
         self._sql("CREATE EXTENSION IF NOT EXISTS pg_stat_statements")
 
     def counts_of(self, work: Callable[[], object]) -> Counts:
-        """Return what the drives on this server ran during `work`."""
+        """Count the statements that the clusters on this PostgreSQL server run and plan during `work`."""
         self._sql("SELECT pg_stat_statements_reset()")
         work()
         found = self.last_statements()
         return Counts(sum(calls for calls, _, _ in found), sum(plans for _, plans, _ in found))
 
     def last_statements(self) -> list[tuple[int, int, str]]:
-        """Return how often each statement ran and was planned since the last count began."""
+        """Return how many times each statement was run and planned since the counters were last reset."""
         of_drives = "dbid <> (SELECT oid FROM pg_database WHERE datname = 'postgres')"
         return self._sql(f"SELECT calls, plans, query FROM pg_stat_statements WHERE {of_drives} ORDER BY 1 DESC")
 
 
 def usual_requests(cluster: Cluster) -> dict[str, Callable[[], object]]:
-    """Enroll a customer with a screen of photos, and return her requests by their names."""
+    """Create a customer with one screen of photos, and return their typical requests by name."""
     user = cluster.enroll("customer@example.org")
     photo = media_files.jpeg(size=(400, 300))
     user.upload_small(*(small_file(f"{number}.jpg", photo + os.urandom(16)) for number in range(PHOTOS)))

@@ -1,4 +1,4 @@
-"""Write statements as the networks deliver them: a workbook, and a PDF with a password."""
+"""Build statements in the formats that mobile networks use: a workbook and a password-protected PDF."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from cryptography.hazmat.primitives.ciphers import Cipher
 
 RELATIONSHIPS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 
-# The standard security handler of PDF pads each password with these bytes.
+# The password padding defined by PDF's standard security handler.
 PADDING = bytes.fromhex("28BF4E5E4E758A4164004E56FFFA01082E2E00B6D0683E802F0CA9FE6453697A")
 
-# The columns of M-Pesa's statement begin at these points of the page.
+# The left edge of each column in an M-Pesa statement, in points.
 COLUMNS = (20, 80, 170, 350, 410, 470, 530)
 
 
 def sheet(rows: list[list[str | float]]) -> str:
-    """Return the rows as the XML that `workbook` takes."""
+    """Convert rows to the worksheet XML that `workbook` expects."""
 
     def cell(value: str | float) -> str:
         return f'<c t="inlineStr"><is><t>{value}</t></is></c>' if isinstance(value, str) else f"<c><v>{value}</v></c>"
@@ -45,7 +45,10 @@ def workbook(*sheets: str) -> bytes:
 
 
 def pdf(rows: list[list[str]], password: str) -> bytes:
-    """Return one page with a table, encrypted by revision 2 of the standard handler. A cell may have two lines."""
+    """Build a one-page PDF containing a table. A cell may have two lines.
+
+    The file is encrypted with revision 2 of the standard security handler.
+    """
     drawing = ""
     for number, row in enumerate(rows):
         for left, cell in zip(COLUMNS, row, strict=True):
@@ -55,7 +58,7 @@ def pdf(rows: list[list[str]], password: str) -> bytes:
     owner = bytes(32)
     permissions = (-4).to_bytes(4, "little", signed=True)
     key = _md5((password.encode() + PADDING)[:32] + owner + permissions + b"id")[:5]
-    # Each object has its own key, and the drawing is the fourth.
+    # Each object is encrypted with its own key. The page content is object 4.
     stream = _rc4(_md5(key + (4).to_bytes(5, "little"))[:10], drawing.encode())
     font = b"/Resources<</Font<</F<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>"
     objects = [

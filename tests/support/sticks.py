@@ -1,4 +1,4 @@
-"""Mount a small real disk with a file system of Windows."""
+"""Mount a small, real disk with a Windows file system."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PROGRAMS = {"exfat": ("mkfs.exfat", "mount.exfat-fuse"), "ntfs": ("mkfs.ntfs", "
 
 @contextmanager
 def mounted_stick(folder: Path, kind: str) -> Iterator[Path]:
-    """Mount an empty disk of 8 MiB at a new folder during the block."""
+    """Create `folder` and mount an empty 8 MiB disk there for the duration of the block."""
     make, mount = map(installed, PROGRAMS[kind])
     losetup = installed("losetup")
     folder.mkdir()
@@ -34,7 +34,7 @@ def mounted_stick(folder: Path, kind: str) -> Iterator[Path]:
         subprocess.run([make, device], capture_output=True, check=True)
         subprocess.run([mount, device, folder], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
     finally:
-        # This takes effect when the disk is unmounted.
+        # The device isn't actually detached until the disk is unmounted.
         run_to_end([losetup, "--detach", device])
     try:
         yield folder

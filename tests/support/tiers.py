@@ -1,7 +1,7 @@
-"""Decide which tests a run includes, from their marks and paths. `scripts/test.py` and `conftest.py` share these tiers.
+"""Select the tests for a run based on their marks and paths. Used by `scripts/test.py` and `conftest.py`.
 
-Each test belongs to exactly one level, and a tier is a set of levels. Nothing here depends on chance or on the change
-under test, so CI always runs the same tests.
+Each test belongs to exactly one level, and a tier is a set of levels. The selection isn't random and doesn't depend on
+the change being tested, so CI always runs the same tests.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Tier:
 # The model test, which is the longest single test in CI.
 MODEL = "tests/drive_model/"
 
-# A fault in these areas can cost users their files, their privacy or their money, so CI runs their slow tests too.
+# A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too.
 CRITICAL_PATHS = (
     MODEL,
     # Access control
@@ -65,7 +65,7 @@ CRITICAL_PATHS = (
 DEFAULT = {Level.QUICK, Level.STORY}
 FULL = {*DEFAULT, Level.CI}
 LONG = {Level.RELEASE, Level.SOAK}
-# Tests that a developer selects by a path or a word run even if they are slow.
+# When a developer selects tests by path or keyword, slow tests run too.
 SELECTED_BY_WORD = {*FULL, Level.SLOW, Level.RELEASE}
 SELECTED_BY_PATH = {*SELECTED_BY_WORD, Level.EXECUTABLE}
 
@@ -79,7 +79,10 @@ TIERS = {
 
 
 def level_of(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: bool) -> Level:
-    """Return a test's level. `is_sample`: whether it is the first case of a test with the mark `sample`."""
+    """Return a test's level.
+
+    `is_sample` is true for the first case of a test marked `sample`.
+    """
     if "soak" in marks:
         return Level.SOAK
     if "release" in marks:
@@ -96,5 +99,5 @@ def level_of(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: 
 
 
 def may_have_default_tests(source: str) -> bool:
-    """Return whether the source of a test file names one of the marks that put a test into the default run."""
+    """Return whether a test file's source mentions a mark that puts tests in the default run."""
     return "mark.quick" in source or "mark.story" in source

@@ -1,4 +1,4 @@
-"""Run a cluster of real processes with certificates. The authority is created and nodes join as operators do it."""
+"""Run a cluster of real processes with TLS. The CA is created and nodes are added just as an admin would do it."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
 
 class TlsCluster(Cluster):
-    """A cluster with certificates.
+    """A cluster that uses TLS certificates.
 
-    `days`: how long certificates are valid. All processes share one data folder, unless a node gets its own.
+    `days` is the certificate lifetime. All processes share one data folder, unless a node is given its own.
     """
 
     def __init__(self, folder: Path, nodes: int = 3, days: float = 90, **settings: Any) -> None:
@@ -47,7 +47,7 @@ class TlsCluster(Cluster):
 
     @property
     def people(self) -> rpc.Tls:
-        """The TLS settings of users: they trust the cluster's authority, and have no certificate."""
+        """The TLS settings for users, who trust the cluster's CA and have no client certificate."""
         return rpc.Tls(b"", b"", self.authority.bundle)
 
     def tls_of(self, identity: Identity = THE_GATEWAY) -> rpc.Tls:
@@ -60,7 +60,7 @@ class TlsCluster(Cluster):
         return self._channel
 
     def invite(self, node_id: str) -> str:
-        """Return the code with which a node can join the cluster."""
+        """Invite a node to the cluster and return its join code."""
         request = pb.InviteNodeRequest(admin_key=admin_key(self), node_id=node_id, address=self.address)
         return self.admin.InviteNode(request, timeout=CALL_S).code
 

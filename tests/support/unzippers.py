@@ -1,4 +1,4 @@
-"""Read zip archives with the programs that people have."""
+"""Read zip archives with commonly used programs."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from support.installed import installed
 
 
 def lengths_by_all(path: Path) -> dict[str, int]:
-    """Return the length of each entry, after Python, unzip, bsdtar and Java have verified all of them."""
+    """Verify every entry with Python, unzip, bsdtar and Java, and return each entry's size."""
     with zipfile.ZipFile(path) as archive:
         assert archive.testzip() is None
         lengths = {info.filename: info.file_size for info in archive.infolist()}
     subprocess.run([installed("unzip"), "-tqq", path], check=True)
-    with subprocess.Popen(["cat", path], stdout=subprocess.PIPE) as pipe:  # in which it cannot seek
+    with subprocess.Popen(["cat", path], stdout=subprocess.PIPE) as pipe:  # so bsdtar can't seek
         words = [installed("bsdtar"), "-xOf", "-"]
         subprocess.run(words, stdin=pipe.stdout, stdout=subprocess.DEVNULL, env={"LC_ALL": "C.UTF-8"}, check=True)
     with path.open("rb") as file:

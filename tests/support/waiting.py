@@ -1,4 +1,4 @@
-"""Wait for a condition. The limit only ends a test that hangs."""
+"""Wait for a condition. The timeout is only there to stop a test that hangs."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Long enough for a busy machine to notice a silent node, which takes 15 seconds, and to act on it.
+# Long enough for a busy machine to detect an unresponsive node (which takes 15 seconds) and react.
 PATIENCE_S = 60.0
 
 
 def wait_until(
     condition: Callable[[], T], what: str = "", seconds: float = PATIENCE_S, describe: Callable[[], str] = str
 ) -> T:
-    """Return the first true result of `condition`. After `seconds`, fail with `what` and the text of `describe`."""
+    """Poll `condition` and return its first truthy result.
+
+    After `seconds`, fail with a message containing `what` and the output of `describe`.
+    """
     pauses = _pauses(what, seconds, describe)
     while not (result := condition()):
         time.sleep(next(pauses))
@@ -28,7 +31,7 @@ def wait_until(
 async def until(
     condition: Callable[[], T], what: str = "", seconds: float = PATIENCE_S, describe: Callable[[], str] = str
 ) -> T:
-    """Do what `wait_until` does, within an event loop."""
+    """Poll `condition` like `wait_until`, but without blocking the event loop."""
     pauses = _pauses(what, seconds, describe)
     while not (result := condition()):
         await asyncio.sleep(next(pauses))
@@ -36,7 +39,7 @@ async def until(
 
 
 def _pauses(what: str, seconds: float, describe: Callable[[], str]) -> Iterator[float]:
-    """Yield pauses that grow with the wait, so that short waits end promptly and long ones cost little CPU."""
+    """Yield increasing poll intervals, so that short waits end promptly and long ones use little CPU."""
     began = time.monotonic()
     while (waited_s := time.monotonic() - began) < seconds:
         yield min(0.05, 0.005 + waited_s / 20)

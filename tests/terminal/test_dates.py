@@ -1,4 +1,4 @@
-"""Dates and times as people type them: their meaning in the local time zone, and refused input."""
+"""Test parsing dates and times typed by users, including the local time zone and invalid input."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A user types at the prompt of a real terminal, with the production defaults."""
+"""Test the interactive shell in a real terminal, with the production defaults."""
 
 import pytest
 

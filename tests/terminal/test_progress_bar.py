@@ -1,4 +1,4 @@
-"""The progress bar of a transfer at a terminal, and its speed, which counts only transferred bytes."""
+"""Test the transfer progress bar and its speed estimate, which counts only bytes actually transferred."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Text for people: times, names from other parties, figures, and advice after an error."""
+"""Test terminal output: times, untrusted names, numbers and error advice."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.quick
 def test_nothing_shown_can_steer_a_terminal(text: str) -> None:
     shown = render.printable(text)
     assert len(shown) == (sum(letter not in DIRECTION_MARKS for letter in text) or len(text))
-    rest = re.sub("[\U0001f000-\U0001faff\U000e0020-\U000e007f]", "", shown)  # emoji, and the parts of flags
+    rest = re.sub("[\U0001f000-\U0001faff\U000e0020-\U000e007f]", "", shown)  # emoji and flag tags
     assert all(letter.isprintable() or letter in render.JOINERS for letter in rest)
 
 

@@ -1,4 +1,4 @@
-"""Options of a role, such as --gateway, may also follow its subcommand."""
+"""Test that a role's options, such as --gateway, can also come after its subcommand."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sizes as people type them."""
+"""Test parsing sizes typed by users."""
 
 from __future__ import annotations
 

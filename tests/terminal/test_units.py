@@ -1,4 +1,4 @@
-"""Formats of sizes for people, and of times in messages."""
+"""Test the formatting of human-readable sizes and of timestamps in API messages."""
 
 from __future__ import annotations
 

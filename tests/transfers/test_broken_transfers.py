@@ -1,4 +1,4 @@
-"""Test transfers that break off, stop or are very slow: they leave nothing behind and do not disturb others."""
+"""Test that interrupted, stalled and very slow transfers leave nothing behind and don't affect other transfers."""
 
 from __future__ import annotations
 
@@ -46,14 +46,14 @@ TWO_CHUNKS = CHUNK + 1
 
 @pytest.fixture(scope="module")
 def patient(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a cluster that tolerates silent clients for as long as a call may take."""
+    """Start a cluster that tolerates silent clients for the full request timeout."""
     settings = {"upkeep_inventory_s": 0.3}
     return make_shared_cluster(nodes=2, capacity_gb=200, drive_silence_s=CALL_S, **settings)
 
 
 @pytest.fixture(scope="module")
 def impatient(patient: Cluster) -> Cluster:
-    """Restart the gateway with a short `silence_s`, so that it ends silent transfers.
+    """Restart the gateway with a short `silence_s`, so that it aborts stalled transfers.
 
     This also affects all later tests.
     """
@@ -64,14 +64,14 @@ def impatient(patient: Cluster) -> Cluster:
 
 @pytest.fixture(scope="module")
 def crowd(patient: Cluster) -> list[User]:
-    """Return seven users, who upload at the same time."""
+    """Create seven users for concurrent uploads."""
     return [someone(patient) for _ in range(7)]
 
 
 def heard(action: Callable[[], T]) -> T:
-    """Return what `action` returns, and repeat it if the gateway found this client silent.
+    """Return the result of `action`, retrying if the gateway drops the client for being silent.
 
-    A busy machine can cause that.
+    This can happen on a busy machine.
     """
     for _ in range(TRIES):
         try:
@@ -83,9 +83,9 @@ def heard(action: Callable[[], T]) -> T:
 
 
 def upload_in_parallel(users: list[User]) -> None:
-    """Upload two chunks for each user at once.
+    """Upload a two-chunk file for each user concurrently.
 
-    This succeeds only if earlier transfers have released their memory budget.
+    This only succeeds if earlier transfers have released their share of the memory budget.
     """
     with ThreadPoolExecutor(len(users)) as pool:
         uploads = pool.map(lambda user: heard(lambda: user.upload("together", content(TWO_CHUNKS))), users)
@@ -97,7 +97,7 @@ def upload_in_parallel(users: list[User]) -> None:
 
 
 def test_an_upload_broken_off_at_any_message_leaves_nothing(patient: Cluster, crowd: list[User]) -> None:
-    """Interrupt one upload by cancelling it, and another one by breaking its connection."""
+    """Interrupt one upload by cancelling it, and another by cutting its connection."""
     alice, bob, *_ = crowd
     count_of_all = len(list(upload_messages("", "film.mp4", content(TWO_CHUNKS))))
     for count in range(count_of_all + 1):
@@ -114,18 +114,18 @@ def test_an_upload_broken_off_at_any_message_leaves_nothing(patient: Cluster, cr
                 patient.wait(lambda: patient.used_bytes(user.email) == (0, 0), what="quota as before")  # noqa: B023
                 upload.end()
                 assert user.names() == [], f"broken off after {count} messages"
-    upload_in_parallel(crowd)  # this fails if an interrupted upload still occupies the budget
+    upload_in_parallel(crowd)  # fails if an interrupted upload hasn't released its memory
     patient.wait(lambda: not needless_long_since(patient), what="needless chunks to be collected")
     assert not patient.rows("SELECT 1 FROM node WHERE NOT is_collecting")
 
 
 def film(user: User, count: int) -> Iterator[pb.UploadFileRequest]:
-    """Yield the first `count` messages of an upload of two chunks."""
+    """Yield the first `count` messages of a two-chunk upload."""
     return itertools.islice(upload_messages(user.token, "film.mp4", content(TWO_CHUNKS)), count)
 
 
 def needless_long_since(cluster: Cluster) -> set[str]:
-    """Return the unused chunks on the nodes' disks, after ending their grace period."""
+    """Expire the grace period of all unused chunks, and return those still on the nodes' disks."""
     with closing(sqlite3.connect(cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
         connection.execute("UPDATE chunk SET unreferenced_at = 1 WHERE unreferenced_at IS NOT NULL")
         connection.execute("UPDATE stray SET first_seen_at = 1")
@@ -137,7 +137,7 @@ def needless_long_since(cluster: Cluster) -> set[str]:
 
 
 def test_slow_senders_make_way_for_others(patient: Cluster) -> None:
-    """test_transfers.py tests the limit for one account."""
+    """The per-account limit is tested in test_transfers.py."""
     mallory, moe, bob = (someone(patient) for _ in range(3))
     over = threading.Event()
     with ExitStack() as ending:
@@ -167,7 +167,7 @@ def trickle(user: User, name: str, over: threading.Event) -> Iterator[pb.UploadF
 
 
 def test_who_sends_nothing_is_dropped_and_gives_back_what_he_held(impatient: Cluster, crowd: list[User]) -> None:
-    """Start many silent uploads, so that some are still silent when others begin."""
+    """Start many stalled uploads, so that some are still stalled when the other uploads start."""
     alice = someone(impatient)
     messages = list(upload_messages(alice.token, "film.mp4", content(TWO_CHUNKS)))
     counts = [0, 1, 2, len(messages) - 1, len(messages), *[1] * 7]
@@ -189,7 +189,7 @@ def test_who_falls_silent_in_an_upload_that_can_be_gone_on_with_keeps_its_whole_
         with refused("DEADLINE_EXCEEDED", "peer_silent"):
             silent.call.result(timeout=CALL_S)
         silent.end()
-        if upload.stored():  # otherwise the machine stopped before the first chunk was complete, so try again
+        if upload.stored():  # retry if the machine stalled before the first chunk was complete
             break
     assert upload.stored() == [(0, 1)]
     upload.cancel()
@@ -240,7 +240,7 @@ def test_a_slow_reader_is_not_a_silent_one(impatient: Cluster) -> None:
 
     def slowly() -> Iterator[bytes]:
         for piece in alice.pieces(film_id):
-            time.sleep(1.2 * SILENCE_S * len(piece.chunk_data) / CHUNK)  # in total longer than SILENCE_S
+            time.sleep(1.2 * SILENCE_S * len(piece.chunk_data) / CHUNK)  # adds up to more than SILENCE_S
             yield piece.chunk_data
 
     assert heard(lambda: b"".join(slowly())) == content(CHUNK)

@@ -1,4 +1,4 @@
-"""The memory budget and the turns that accounts take: nobody waits for somebody else's cost."""
+"""Test the memory budget and fair scheduling: one account's load must not delay another account."""
 
 from __future__ import annotations
 
@@ -152,7 +152,7 @@ def test_a_download_on_sqlite_is_not_delayed_by_long_reads_of_its_own_account(
         ACCOUNT.set(alice.account_id)
         searches = [asyncio.create_task(database.database.read(go_on.wait, HANGING_S)) for _ in range(READS_OF_ONE + 1)]
         await until(lambda: database.database.reads.waiting == 1)
-        # The cached list of nodes lasts only a second, so a download may have to read that too.
+        # The node list is only cached for a second, so a download may need to query that too.
         gateway.nodes.forget_view()
         assert await downloaded(gateway, alice, file.file_id) == FILM
         assert not any(search.done() for search in searches)

@@ -1,4 +1,6 @@
-"""The gateway's cache and joined fetches: what the nodes send, what the disk holds, and what must ask a node."""
+"""Test the gateway's cache and shared fetches: what nodes send, what's stored on disk and what must bypass the
+cache.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +41,7 @@ async def stored(gateway: Gateway, person: Caller, name: str = "film", content: 
 
 
 async def written(cache: ChunkCache) -> None:
-    """Wait until the disk has what the cache was given."""
+    """Wait for the cache's pending writes to reach the disk."""
     await cache.load()
 
 
@@ -239,7 +241,7 @@ def test_a_stalled_download_ends_whole_although_the_disk_refuses_its_chunks(
         await gateway.downloads.send(opened, write)
         assert (got, gateway.reads) == (SHORT, 2)
         got.clear()
-        with await gateway.budget.from_slow_nodes.take(gateway.budget.from_slow_nodes.capacity):  # none is to spare
+        with await gateway.budget.from_slow_nodes.take(gateway.budget.from_slow_nodes.capacity):  # no spare memory
             await gateway.downloads.send(opened, write)
         assert (got, memory_held(gateway)) == (SHORT, 0)
         assert gateway.reads > 4

@@ -1,4 +1,4 @@
-"""Test that large files pass the gateway by, and what tickets and receipts allow."""
+"""Test that large files bypass the gateway, and what tickets and acknowledgements allow."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
-LAST = b"x" * (5 + TAG_BYTES)  # as long as the last chunk of DATA
+LAST = b"x" * (5 + TAG_BYTES)  # the same length as the last chunk of DATA
 
 
 @pytest.fixture
@@ -177,7 +177,7 @@ def test_what_a_client_encrypted_wrongly_is_never_delivered_and_marks_no_copy_ba
     file_id = user.cluster.uploads.FinishUpload(finish, timeout=CALL_S).file_id
     with connected(user) as (transfers, _), pytest.raises(DataLost):
         read(transfers, file_id)
-    user.mkdir("later")  # written after any mark
+    user.mkdir("later")  # committed after any write that marks a copy as bad
     assert states(user, file_id) == ["good"] * 6
 
 

@@ -1,4 +1,6 @@
-"""Kill, freeze and corrupt nodes and the gateway while a client transfers a large file, by either way."""
+"""Kill, freeze and corrupt nodes and the gateway while a client transfers a large file, directly or through the
+gateway.
+"""
 
 from __future__ import annotations
 
@@ -140,7 +142,7 @@ def test_a_crash_of_the_gateway_leaves_the_old_state_or_the_new_one(user: User, 
         known = {one for (one,) in cluster.rows("SELECT chunk_id FROM chunk UNION SELECT chunk_id FROM upload_chunk")}
         assert all(cluster.chunk_files(node).keys() <= known for node in NODES)
         start_gateway(cluster)
-        with suppress(Unavailable):  # on a busy machine the start outlasts the client's patience
+        with suppress(Unavailable):  # on a busy machine, the client may give up before the restart
             upload.result()
     if not user.names():
         with connected(user) as (transfers, _):
@@ -211,7 +213,7 @@ def test_nodes_pass_chunks_on_by_tls_instead_of_reading_them_again(tmp_path: Pat
         assert "GetDirectAccess" in metrics
         return sum(map(float, re.findall(r"requests_total.*CopyChunk.* (.*)", metrics)))
 
-    def is_passed_on() -> bool:  # on a busy machine a node may give up, and tries again later
+    def is_passed_on() -> bool:  # on a busy machine, a node may give up and retry later
         before = fetched_copies()
         with connected(user := cluster.enroll(f"{uuid.uuid4().hex}@example.org"), cluster.people) as (transfers, line):
             transfers.upload_file(film)
@@ -253,7 +255,7 @@ def test_an_interrupted_command_resumes(user: User, tmp_path: Path, ending: sign
 @pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
 @pytest.mark.parametrize("host", ["127.1", "127.2"], ids=["in reach", "silent"])
 def test_nodes_on_other_machines_are_used_if_they_answer(tmp_path: Path, film: Path, host: str) -> None:
-    """Clients do not take these short forms for loopback addresses."""
+    """Clients don't recognise these short forms as loopback addresses."""
     with closing(TlsCluster(tmp_path / "tls", nodes=2, node_direct_host=host, **CALM)) as cluster, ExitStack() as stack:
         user = cluster.start().enroll("alice@example.org")
         for node in call(user, "ListDirectNodes").nodes:

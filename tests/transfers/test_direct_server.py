@@ -1,4 +1,4 @@
-"""Test the limits that a node sets for its clients, and how it passes their chunks on."""
+"""Test the limits that a node imposes on clients, and how it forwards their chunks."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def serve(store: DiskStore, client: Callable[[DirectAccess], None], **limits: An
 
 
 def serve_three(folder: Path, client: Callable[[list[DirectAccess]], None], **limits: Any) -> list[int]:
-    """Serve a client by three nodes, and return how many chunks each has afterwards."""
+    """Run `client` against three nodes, and return how many chunks each node ends up with."""
 
     def start(accesses: list[DirectAccess]) -> None:
         if len(accesses) == len(stores):
@@ -78,7 +78,7 @@ def hop_to(access: DirectAccess, node_id: str, onward: str = "") -> Hop:
 
 
 def confirmed(accesses: list[DirectAccess], onward: str) -> str:
-    """Send a chunk to the node "a", and return the nodes whose true receipts come back."""
+    """Send a chunk to node "a", and return the nodes that sent back a valid acknowledgement."""
     node = pb.DirectNode(node_id="a", host=HOST, port=accesses[0].port)
     receipts = write(pb.NodeTicket(node=node, ticket=hop_to(accesses[0], "a").ticket, onward=onward), ID, CHUNK)
     terms = ID, len(CHUNK), checksum_of(CHUNK)
@@ -198,7 +198,7 @@ def test_a_silent_next_node_costs_the_client_no_receipt_and_is_not_tried_again(t
 
 
 def send(port: int, ticket: str, **options: Any) -> list[str]:
-    """Send a chunk as a client does, and return the nodes that confirm it."""
+    """Send a chunk as a client would, and return the nodes that acknowledge it."""
     sender = connections.NodeConnections(Onward(None, PATIENCE_S))
     named = pb.NodeTicket(node=pb.DirectNode(node_id="a", host=HOST, port=port), ticket=ticket)
     try:
@@ -219,7 +219,7 @@ def test_a_slow_line_has_ten_minutes_for_a_chunk(tmp_path: Path, monkeypatch: py
         assert send_in(500, access) == ["a"]
         with pytest.raises(TimeoutError):
             send_in(601, access)
-        assert read_status(access) == 404  # so the node has accepted all connections before it stops
+        assert read_status(access) == 404  # ensures the node accepts all connections before it stops
 
     monkeypatch.setattr(connections, "time", clock := SimpleNamespace())
     with closing(DiskStore.open(tmp_path, "a", capacity_bytes=1 << 20)) as own:

@@ -1,4 +1,4 @@
-"""Uploads and downloads through the gateway's own classes, with nodes in memory: what is read, stored and released."""
+"""Test what the gateway's upload and download classes read, store and release, using in-memory nodes."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def gateway(database: Meta, stores: dict[str, FakeNode]) -> Gateway:
 
 
 def move_copies(database: Meta, stores: dict[str, FakeNode]) -> None:
-    """Move every chunk to the node that does not have it, as a repair does before the other copies are lost."""
+    """Move each chunk to the node that doesn't have it, as if a repair ran and the old copies were lost."""
     for chunk_id in {chunk_id for store in stores.values() for chunk_id in store.chunks}:
         holders = [store for store in stores.values() if chunk_id in store.chunks]
         (other,) = [store for store in stores.values() if chunk_id not in store.chunks]
@@ -99,11 +99,11 @@ def test_a_download_finds_the_copies_that_were_moved_under_it(
         got: list[bytes] = []
 
         async def write(piece: memoryview) -> None:
-            if not got:  # the locations of the chunks have been read
+            if not got:  # the chunk locations have already been read
                 await asyncio.to_thread(move_copies, database, stores)
             got.append(bytes(piece))
 
-        await gateway.budget.to_send(gateway.budget.from_nodes.capacity - CHUNK_BYTES)  # so that nothing is read ahead
+        await gateway.budget.to_send(gateway.budget.from_nodes.capacity - CHUNK_BYTES)  # prevents read-ahead
         await gateway.downloads.send(opened, write)
         return b"".join(got)
 
@@ -119,7 +119,7 @@ def test_of_bytes_that_were_damaged_on_their_way_from_a_node_none_is_sent(
     gateway = Gateway(database, stores)
 
     def damage(store: FakeNode) -> None:
-        """Damage every chunk, but leave its checksum as it is."""
+        """Corrupt every chunk without updating its checksum."""
         for chunk_id, chunk in store.chunks.items():
             flipped = bytearray(chunk.data)
             flipped[len(flipped) // 2] ^= 1
@@ -220,7 +220,7 @@ def test_a_download_ends_soon_after_its_readers_account_was_disabled(
     assert asyncio.run(work()) < RECHECK_BYTES
 
 
-# Parts of a file
+# Range downloads
 
 
 @pytest.mark.parametrize("name", ["version", "offset", "length"])
@@ -288,7 +288,7 @@ def test_every_message_is_one_of_a_piece_s_bytes_and_no_longer(
     assert max(map(len, sent)) <= PIECE
 
 
-# Streams that are interrupted
+# Interrupted streams
 
 
 def test_whole_chunks_stay_when_a_stream_breaks_off_and_the_digest_goes_on_from_there(
@@ -350,7 +350,7 @@ def test_whole_chunks_stay_when_their_number_was_told_wrongly(
 
 
 def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gateway: Gateway, alice: Caller) -> None:
-    """The message after a whole chunk is invalid, and arrives before that chunk is sent to nodes."""
+    """An invalid message follows a complete chunk, and arrives before that chunk is sent to the nodes."""
 
     async def work() -> None:
         def messages() -> Iterator[memoryview]:
@@ -365,11 +365,11 @@ def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gat
     asyncio.run(work())
 
 
-# How full the nodes are
+# Node usage
 
 
 def test_what_befalls_a_node_counts_for_the_next_chunk_already(gateway: Gateway) -> None:
-    """The gateway does not wait until it reads the state of all nodes again."""
+    """The gateway doesn't wait for its next refresh of the node list."""
 
     async def names() -> list[list[str]]:
         return [[store.name for store in (await gateway.nodes.place(1)).stores] for _ in range(40)]
@@ -403,7 +403,7 @@ def test_a_node_that_moves_is_found_though_the_nodes_were_being_read(
 
 
 class AnswersLate:
-    """A database that holds back its first answer about the nodes until `go_on` is set."""
+    """A database that delays the result of the first node list query until `go_on` is set."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -421,8 +421,8 @@ class AnswersLate:
 def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
     database: Meta, stores: dict[str, FakeNode], alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The stream has more chunks than get their ids at its beginning."""
-    monkeypatch.setattr(intake, "RECEIPTS_EVERY_S", 3600)  # so that their number does not depend on the speed
+    """The stream has more chunks than the number of IDs allocated at the start."""
+    monkeypatch.setattr(intake, "RECEIPTS_EVERY_S", 3600)  # so the number of writes doesn't depend on timing
     chunks = IDS_AHEAD + 4
     counted = Counting(database.database)
     gateway = Gateway(database, stores, counted)  # type: ignore[arg-type]
@@ -438,7 +438,7 @@ def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
 
 
 class Counting:
-    """A database that counts how often receipts are written into it."""
+    """A database that counts how many times acknowledgements are written."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -457,7 +457,7 @@ def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_s
         return sum(len(chunk.data) for chunk in stores[name].chunks.values()) + on_the_way
 
     def beat(on_the_way: int = 0) -> None:
-        """Let every node report its used bytes to another gateway."""
+        """Simulate every node reporting its used bytes to a different gateway."""
         for name in stores:
             database.run(nodes.heartbeat, name, f"folder of {name}", size(name, on_the_way), 1, is_read_only=False)
         gateway.nodes.forget_view()
@@ -492,13 +492,13 @@ def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_s
     asyncio.run(work())
 
 
-# Retries of an upload
+# Upload retries
 
 
 class SlowToTakeUp:
-    """A database that delays the first call of `begin` until `go_on` is set.
+    """A database that delays the first call to `begin` until `go_on` is set.
 
-    The real database has many threads, so a later call can overtake an earlier one.
+    The real database uses multiple threads, so a later call can overtake an earlier one.
     """
 
     def __init__(self, database: Database, begin: Callable[..., Any] = beginning.begin) -> None:
@@ -519,7 +519,7 @@ class SlowToTakeUp:
         try:
             return await shielded(handed_over)
         except asyncio.CancelledError:
-            await handed_over  # the real database also finishes a call whose caller was cancelled
+            await handed_over  # the real database also finishes the call if the caller is cancelled
             raise
 
     async def _run_late(self, function: Callable[..., Any], *words: Any) -> Any:
@@ -545,7 +545,7 @@ def test_a_try_whose_client_has_left_never_ends_its_retry(
 
         rest = reader(cut(FILM))
         second = asyncio.create_task(gateway.uploads.upload(request, read))
-        with suppress(TimeoutError):  # the retry may wait for the first try, which must not run after it
+        with suppress(TimeoutError):  # the retry may wait for the first attempt, which must not run after it
             await asyncio.wait_for(sent.wait(), 0.2)
         slow.go_on.set()
         await asyncio.wait([first])
@@ -566,7 +566,7 @@ def test_a_batch_whose_client_has_left_never_ends_its_retry(
         await slow.holds.wait()
         first.cancel()
         second = asyncio.create_task(gateway.small_uploads.upload(alice.account_id, files))
-        await asyncio.wait([second], timeout=0.2)  # the retry may wait for the first try
+        await asyncio.wait([second], timeout=0.2)  # the retry may wait for the first attempt
         slow.go_on.set()
         await asyncio.wait([first])
         assert first.cancelled()

@@ -1,4 +1,4 @@
-"""Test that gateway and nodes need little memory during large transfers, also when clients stop reading."""
+"""Test that the gateway and nodes use little memory during large transfers, even if clients stop reading."""
 
 from __future__ import annotations
 
@@ -59,11 +59,11 @@ def test_a_gib_passes_both_ways_in_little_memory(cluster: Cluster) -> None:
 def test_readers_that_stop_reading_take_little_memory_and_are_dropped(make_cluster: Callable[..., Cluster]) -> None:
     cluster = make_cluster(capacity_gb=16, as_deployed=True, drive_new_account_mb=4096, drive_silence_s=3)
     alice = cluster.enroll("alice@example.com")
-    # This is measured before the upload, because the readers may reuse the memory that it leaves.
+    # Measure before the upload, because the readers may reuse memory that the upload allocated.
     idle = resident_mib(cluster)
     file_id = alice.upload("long.bin", pieces(128), size=128 * MIB).file_id
     stalled = [alice.pieces(file_id) for _ in range(AT_ONCE)]
-    for reader in stalled[:2]:  # stalled downloads keep chunks that were read ahead, so the others get no data yet
+    for reader in stalled[:2]:  # stalled downloads hold read-ahead chunks, so the others get no data yet
         next(reader)
     cluster.wait(lambda: cluster.gateway.err.read_text().count("peer_silent") >= AT_ONCE, 60, "readers being dropped")
     check_growth(cluster, idle)
@@ -75,7 +75,7 @@ def test_readers_that_stop_reading_take_little_memory_and_are_dropped(make_clust
 
 
 def upload_at_once(user: User, mib: int) -> list[str]:
-    """Upload eight files at once that have this size in total, and return their IDs."""
+    """Upload eight files totalling `mib` MiB concurrently, and return their IDs."""
     each = mib // AT_ONCE
     with ThreadPoolExecutor(AT_ONCE) as threads:
         answers = threads.map(lambda n: user.upload(f"{n}.bin", pieces(each), size=each * MIB), range(AT_ONCE))
@@ -97,7 +97,10 @@ def check_growth(cluster: Cluster, idle: dict[str, float]) -> None:
 
 
 def resident_mib(cluster: Cluster, which: str = "VmRSS") -> dict[str, float]:
-    """Return the memory of each process in MiB. `which`: "VmRSS" for the current value, "VmHWM" for the peak."""
+    """Return each process's resident memory in MiB.
+
+    `which` is "VmRSS" for the current value or "VmHWM" for the peak.
+    """
     told = {name: Path(f"/proc/{program.pid}/status").read_text() for name, program in cluster.programs.items()}
     return {
         name: int(re.findall(rf"^{which}:\s+(\d+) kB$", text, re.MULTILINE)[0]) / 1024 for name, text in told.items()

@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 NODE_TIMEOUT_S = 4.0
-BIG = "node3"  # a node with so much more free space that almost every chunk is offered to it first
+BIG = "node3"  # has so much more free space that it's the first choice for almost every chunk
 CAPACITY_GB = {"node1": 0.2, "node2": 0.2, BIG: 200}
 
 
 @pytest.fixture(scope="module")
 def lopsided(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start three nodes, one of which gets a copy of almost every chunk. Nothing is repaired."""
+    """Start three nodes, one of which gets a copy of almost every chunk. Repairs are disabled."""
     settings: dict[str, Any] = {**UNHURRIED, **NOTHING_MOVES, "cluster_node_timeout_s": NODE_TIMEOUT_S}
     settings["drive_silence_s"] = 300  # a reader waits until the others have finished
     cluster = make_shared_cluster(nodes=0, drive_overcommit=1000, **settings)
@@ -77,7 +77,7 @@ def test_downloads_go_on_from_the_other_copies_when_a_node_is_killed(lopsided: C
 
     def is_missed(node: str) -> bool:
         failures = failures_of(lopsided, node)
-        # By now the gateway has read about half of the chunks ahead.
+        # The gateway will have read ahead about half of the chunks when the node is killed.
         readers = [alice.pieces(file_id) for _ in range(6)]
         started = [next(reader).chunk_data + next(reader).chunk_data for reader in readers]
         lopsided.kill(node)
@@ -87,7 +87,7 @@ def test_downloads_go_on_from_the_other_copies_when_a_node_is_killed(lopsided: C
         lopsided.start_node(node, capacity_gb=CAPACITY_GB[node])
         return was_needed
 
-    # The gateway avoids a node that was slow a moment ago, so kill one after another until the readers needed one.
+    # The gateway avoids nodes that were recently slow, so kill each node in turn until the readers need the killed one.
     assert any(map(is_missed, [BIG, "node1", "node2"] * 2))
 
 
@@ -100,7 +100,7 @@ def test_a_node_that_hangs_costs_a_deadline_and_not_the_transfer_and_is_used_aga
     lopsided.pause(BIG)
     took = together(
         lambda: alice.upload("written.bin", data),
-        # The gateway reads a random copy, so one of ten readers almost always meets the paused node.
+        # The gateway reads a random copy, so at least one of ten readers almost always hits the paused node.
         *[lambda: check_equal(alice.download(file_id), data)] * 10,
     )
     assert took[0] >= NODE_TIMEOUT_S
@@ -128,7 +128,10 @@ def check_equal(got: bytes, wanted: bytes) -> None:
 
 
 def together(*work: Callable[[], object]) -> list[float]:
-    """Run all functions at once, and return the seconds that each took. Raises: the error of any of them."""
+    """Run the functions concurrently, and return how many seconds each one took.
+
+    Raises: the first exception raised by any of the functions.
+    """
     took = [0.0] * len(work)
     failures: list[BaseException] = []
 

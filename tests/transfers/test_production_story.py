@@ -1,4 +1,4 @@
-"""A large file goes straight to the nodes, with the production defaults."""
+"""Test that a large file goes directly to the nodes, with the production defaults."""
 
 import pytest
 

@@ -1,7 +1,7 @@
-"""Kill the client, the gateway or a node in the middle of a transfer. The transfer must continue where it stopped.
+"""Test that a transfer resumes where it stopped after the client, the gateway or a node is killed.
 
-All traffic passes a proxy that counts it and stops it after a given number of bytes. So each process is killed in the
-middle.
+All traffic goes through a proxy that counts bytes and pauses after a given number. This ensures that each process is
+killed mid-transfer.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ MIB = 1 << 20
 
 
 class Traveller(Person):
-    """A user with a large file, who reaches the gateway through a proxy."""
+    """A user who has a large file and connects to the gateway through a proxy."""
 
     def __init__(self, cluster: Cluster, user: User, folder: Path, line: Line) -> None:
         folder.mkdir()
         super().__init__(cluster, folder)
-        self.environment["CLOUDGRPC_DIRECT"] = "0"  # test_direct_faults.py has the other way
+        self.environment["CLOUDGRPC_DIRECT"] = "0"  # test_direct_faults.py covers direct transfers
         self.line = line
         self.user = user
         self.film = self.write("film.mkv", FILM)
@@ -73,14 +73,14 @@ class Traveller(Person):
 
 @pytest.fixture(scope="module")
 def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    # The proxy holds up traffic on purpose, so the gateway must tolerate silent clients.
+    # The proxy pauses traffic on purpose, so the gateway must tolerate silent clients.
     settings: dict[str, Any] = {**UNHURRIED, "drive_silence_s": 300}
     return make_shared_cluster(**settings)
 
 
 @pytest.fixture
 def cluster(shared_cluster: Cluster) -> Cluster:
-    """Start the gateway and the nodes that the previous test stopped."""
+    """Restart the gateway and any nodes if the previous test stopped them."""
     if not shared_cluster.gateway.is_running:
         shared_cluster.start_gateway()
     for node in ("node1", "node2", "node3"):
@@ -104,7 +104,7 @@ def finished(process: subprocess.Popen[str]) -> str:
 
 
 def held_upload(alice: Traveller, *words: str) -> subprocess.Popen[str]:
-    """Start an upload, and hold it up when half of the file was sent and some chunks are stored."""
+    """Start an upload, and pause it once half of the file has been sent and some chunks are stored."""
     alice.line.up.hold_after(HALF)
     process = alice.starts("upload", *words)
     alice.line.up.wait_held()
@@ -113,7 +113,7 @@ def held_upload(alice: Traveller, *words: str) -> subprocess.Popen[str]:
 
 
 def held_download(alice: Traveller, back: Path) -> tuple[subprocess.Popen[str], Path]:
-    """Start a download, and hold it up in the middle. Return the process and the partial file."""
+    """Start a download and pause it halfway. Return the process and the partial file."""
     file_id = alice.user.upload("film.mkv", FILM).file_id
     alice.line.down.hold_after(HALF)
     process = alice.starts("download", "/film.mkv", str(back))
@@ -160,7 +160,7 @@ def test_an_upload_outlives_the_death_of_the_gateway(alice: Traveller) -> None:
 
 
 def test_an_upload_outlives_a_restart_of_the_gateway(alice: Traveller) -> None:
-    """The gateway is stopped by SIGTERM, not killed."""
+    """The gateway is stopped with SIGTERM rather than killed."""
     process = held_upload(alice, "film.mkv")
     alice.line.up.release()
     alice.cluster.stop_gateway()
@@ -222,7 +222,7 @@ def test_an_upload_waits_for_nodes_that_come_back(alice: Traveller) -> None:
     alice.cluster.kill("node1", "node2")
     alice.line.up.release()
     alice.cluster.wait(lambda: refusals() >= before + 2, what="a second attempt without the nodes")
-    process.send_signal(signal.SIGSTOP)  # on a busy machine the nodes' start outlasts the client's patience
+    process.send_signal(signal.SIGSTOP)  # on a busy machine, the client would give up before the nodes start
     try:
         wait_offline(alice.cluster, "node1", "node2")
         alice.cluster.start_nodes("node1", "node2")
@@ -235,7 +235,7 @@ def test_an_upload_waits_for_nodes_that_come_back(alice: Traveller) -> None:
 def test_an_upload_goes_on_through_another_gateway(
     make_cluster: Callable[..., Cluster], postgres_database: Database, tmp_path: Path
 ) -> None:
-    # The nodes send no heartbeats to the second gateway. It must not call them offline after the first one has died.
+    # The nodes don't send heartbeats to the second gateway, which must not mark them offline when the first one dies.
     settings: dict[str, Any] = {"cluster_offline_after_s": 300, "drive_silence_s": 300}
     cluster = make_cluster(database=postgres_database, **settings)
     with Line(cluster.port) as line:
@@ -257,7 +257,7 @@ def test_an_upload_goes_on_through_another_gateway(
 
 
 def second_gateway(cluster: Cluster) -> int:
-    """Start another gateway with the same secrets and a data folder of its own, and return its port."""
+    """Start another gateway with the same secrets and its own data folder, and return its port."""
     port, data = free_port(), cluster.folder / "other"
     shutil.copytree(cluster.data / "secrets", data / "secrets")
     words = ["gateway", "--host", HOST, "--port", str(port), "--data-dir", str(data)]

@@ -1,4 +1,4 @@
-"""Transfers that wait for a node: they leave the memory to others, and fetch nothing twice."""
+"""Test that transfers waiting for a node leave memory for other transfers and don't fetch anything twice."""
 
 from __future__ import annotations
 

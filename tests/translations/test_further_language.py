@@ -1,4 +1,6 @@
-"""A folder with one translated message makes a language known to links, accounts and the operator's own texts."""
+"""Test that a folder with one translated message is enough to add a language for links, accounts and the
+admin's texts.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A translator's files are kept up to date and checked, and a mistake in them gives English."""
+"""Test that translation files are updated and checked, and that broken translations fall back to English."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ POLISH_FILES = (
 
 @pytest.fixture
 def folder(tmp_path):
-    """The folder of a language that was just started."""
+    """Create the folder for a newly added language."""
     polish = tmp_path / "pl"
     polish.mkdir()
     update(polish)

@@ -1,4 +1,4 @@
-"""An operator who has signed in in French gets her alerts and her weekly report in French."""
+"""Test that an admin who signed in using French gets alerts and the weekly report in French."""
 
 import json
 
@@ -20,12 +20,12 @@ def sign_up_in_french(drive, mail):
     new = drive.auth.Enroll(
         pb.EnrollRequest(email=OPERATOR, full_name="Aïcha", verification_token=proof.verification_token)
     )
-    # The page reports its language after signing in.
+    # The web app reports its language after sign-in.
     drive.history.SetNoticeChoices(pb.SetNoticeChoicesRequest(session_token=new.session_token, language="fr"))
 
 
 def await_mail(drive, mail, words):
-    """Let minutes pass until a mail has these words, and return that mail."""
+    """Advance the clock a minute at a time until an email contains `words`, and return that email."""
 
     def look():
         drive.advance(MINUTE_S)

@@ -1,4 +1,4 @@
-"""Each reader gets errors, alerts, mails and terms in her language."""
+"""Test that users get errors, alerts, emails and terms in their own language."""
 
 from __future__ import annotations
 

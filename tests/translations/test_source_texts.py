@@ -1,4 +1,4 @@
-"""The source gives every message the facts that it needs, also on the paths that no other test reaches."""
+"""Test that the source code fills in every message's placeholders, even on code paths that no other test reaches."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from cloudgrpc.languages import placeholders
 
 pytestmark = pytest.mark.quick
 
-# The code fills these facts of errors with English words.
+# Error placeholders that the code fills with English text.
 ENGLISH_FACTS = {"reason", "why", "what", "status_"}
 
 
 def mismatched_facts(call):
-    """Return the placeholders that a translating call does not fill, and the facts that its text does not show."""
+    """Return the unfilled placeholders and unused keyword arguments of a translation call."""
     name = getattr(call.func, "id", "") or getattr(call.func, "attr", "")
     if name not in {"tr", "trn", "Phrase"} or not isinstance(call.args[0], ast.Constant):
         return set()
@@ -36,7 +36,7 @@ def test_every_call_passes_exactly_the_placeholders_of_its_message():
 
 
 def test_no_error_puts_english_words_into_a_customers_translation():
-    # The page shows the reason of InvalidField only if it has a code of its own.
+    # The web app only shows an InvalidField's reason if the reason has its own code.
     errors = [one for one in CloudError.entries().values() if Shown.PAGE in one.shown_in and one is not InvalidField]
     templates = [template for error in errors for template in error.page_words or [error.words]]
     assert [template for template in templates if placeholders.names_in(template) & ENGLISH_FACTS] == []

@@ -1,4 +1,6 @@
-"""The owner hears once of a device that deletes or overwrites much, and what was there before is protected."""
+"""Test that the owner is notified once when a device deletes or overwrites many files, and that the originals are
+protected.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +95,7 @@ def test_the_owner_hears_of_a_guests_device_that_never_pauses(database: Meta, al
 
 
 def overwrite(database: Meta, person: Caller, source_id: str, files: int, keep: int = 10) -> int:
-    """Copy a file onto those that `fill` has made with 100 bytes. Return how many copies were refused."""
+    """Copy a file over the 100-byte files created by `fill`. Return how many copies were rejected."""
     targets = [CopyTo("", f"100-{number}", replace=True) for number in range(files)]
     limits, refused = replace(LIMITS, keep_versions=keep), 0
     for target in targets:

@@ -1,4 +1,4 @@
-"""A large trash does not hold up the database's writer, which all accounts share."""
+"""Test that a large trash doesn't block the database writer, which all accounts share."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The trash keeps a file for its 30 days, with the production defaults."""
+"""Test that the trash keeps a file for 30 days, with the production defaults."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Permanently deleted entries are removed in small steps, and no chunk is deleted that a file still needs."""
+"""Test that permanently deleted entries are removed in small batches, and that chunks still in use are kept."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def rows_of(database: Meta) -> list[int]:
 def sweep_in_steps(database: Meta, limit: int) -> int:
     """Sweep until nothing is left, and return the number of steps.
 
-    A step may delete `limit` rows of a table, and as many again of what a folder held.
+    Each step may delete `limit` rows per table, plus the same number again for a folder's contents.
     """
     steps, before = 0, rows_of(database)
     while database.run(purging.sweep, limit):
@@ -134,7 +134,7 @@ def _extents_of(file_id: str) -> list[Extent]:
 def test_releasing_previews_spares_the_content_and_other_files(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "photo", 1, 1)
     database.put(alice, "other", 1, 1)
-    # A negative position makes a chunk a preview.
+    # A negative position marks a chunk as a preview.
     database.sql("UPDATE extent SET position = -1 WHERE position = 1")
     preview_id, _ = database.chunks_of(file_id)
     database.run(purging.release_previews, database.run(Entry.get_by_id, file_id).version_id)

@@ -1,6 +1,6 @@
-"""Back up a steady set of files night after night with restic, through rclone and WebDAV.
+"""Test nightly restic backups of a fixed-size data set, through rclone and WebDAV.
 
-RECORD_RESTIC=1 makes the test of the real program rewrite restic_nights.txt, which the other tests play back.
+With RECORD_RESTIC=1, the test that runs the real restic regenerates restic_nights.txt, which the other tests replay.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 RECORDING = Path(__file__).with_name("restic_nights.txt")
-SET_BYTES = 200_000  # all of it changes every night, and two nights are kept
+SET_BYTES = 200_000  # all the data changes every night, and two nights are kept
 QUOTA_BYTES = 1_000_000
 NIGHTS = 7
 
@@ -43,7 +43,10 @@ def ada(calm: Cluster) -> User:
 
 
 def play(dav: Dav, on_full: Callable[[], None] | None = None) -> requests.Response | None:
-    """Send the recorded requests, and return the first refusal. After `on_full`, a refused one is sent again."""
+    """Replay the recorded requests, and return the first error response, or None.
+
+    If the drive is full and `on_full` is given, call it and retry the request once.
+    """
     with requests.Session() as session:
         session.trust_env, session.auth = False, ("", dav.key)
         for verb, path, size in map(str.split, RECORDING.read_text().splitlines()):
@@ -57,13 +60,14 @@ def play(dav: Dav, on_full: Callable[[], None] | None = None) -> requests.Respon
 
 
 def record(log: str) -> None:
-    """Keep the method, path and size of each change in rclone's log."""
+    """Save the method, path and size of each write request in rclone's log."""
     changes = re.findall(r"DEBUG : (MKCOL|PUT|DELETE) /dav(\S+) HTTP/1.1\n((?:[\w-]+: .*\n)+)", log)
     lines = []
     for verb, path, headers in changes:
         size = re.search(r"Content-Length: (\d+)", headers)
         lines.append(f"{verb} {re.sub(r'(?<=[0-9a-f]{8})[0-9a-f]{56}', '', path)} {size[1] if size else 0}\n")
-    # rclone creates the folders above each file again, and restic begins with 256 folders.
+    # Drop unneeded MKCOLs: rclone recreates the parent folders of every file, and restic starts by creating 256
+    # folders.
     RECORDING.write_text("".join(line for place, line in enumerate(lines) if _is_needed(line, lines, place)))
 
 

@@ -1,4 +1,4 @@
-"""What a drive keeps of its past, and how that yields to new data."""
+"""Test how a drive keeps trash and previous versions, and how they're deleted to make space for new data."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def numbers(user: User, file_id: str) -> list[int]:
 
 
 def save(user: User, name: str, *sizes: int, folder: str = "") -> str:
-    """Add a version of each size, and return the file's ID."""
+    """Upload one version for each size, and return the file ID."""
     return [user.upload(name, bytes([place]) * size, folder=folder) for place, size in enumerate(sizes)][-1].file_id
 
 
@@ -240,7 +240,10 @@ def test_a_key_for_backups_destroys_nothing_in_the_drive_of_another(ada: User) -
 
 @pytest.fixture
 def full(ada: User) -> User:
-    """A drive without free storage. From old to new, its past has 100 bytes each: t1, version 1 of v, t2."""
+    """Fill the user's drive.
+
+    Three 100-byte items can be freed. From oldest to newest, they are t1, version 1 of v, and t2.
+    """
     discard(ada, "t1", 100)
     save(ada, "v", 100, 200)
     discard(ada, "t2", 100)

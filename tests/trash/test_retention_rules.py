@@ -1,4 +1,4 @@
-"""Which versions of a file are kept."""
+"""Test which versions of a file are kept."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ MONDAY = MONDAY_US + 2900 * 7 * DAY_US
 
 
 def saved(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None) -> dict[int, bool]:
-    """Save a file on these days after a Monday. Return the numbers of the kept saves, and whether they are extra."""
+    """Simulate saving a file on the given days, counted from a Monday.
+
+    Return a mapping from the index of each kept save to whether it's an extra version.
+    """
     kept: list[StoredVersion] = []
     for number, day in enumerate(days):
         is_own = by_owner is None or number in by_owner

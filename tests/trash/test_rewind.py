@@ -1,4 +1,4 @@
-"""Rewind by library and shell, as devices see it, and across a crash."""
+"""Test rewinding from the library and the shell, what devices see afterwards, and recovery from a crash."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_what_a_signed_in_shell_overwrites_on_a_nearly_full_drive_is_protected_a
 ):
     ada = someone(calm)
     shell = shell_of(ada, tmp_path)
-    # The fixture signs in by itself, and not as the shell does.
+    # The fixture doesn't sign in the way the shell does, so set the client name by hand.
     calm.change(f"UPDATE session SET client = '{client_words('laptop')}' WHERE account_id = '{ada.user_id}'")
     folder = tmp_path / "work"
     folder.mkdir()
@@ -100,7 +100,7 @@ def test_what_a_signed_in_shell_overwrites_on_a_nearly_full_drive_is_protected_a
 
     sync(b"g", 0)
     limit_quota(ada, (30 + free_files) * size)
-    # Uploads that were admitted before the protection began are still stored, so perhaps none is refused.
+    # Uploads accepted before the protection started are still stored, so it's possible that none are rejected.
     sync(b"x", None)
     is_hers = f"account_id = '{ada.user_id}'"
     calm.change(f"UPDATE job SET due_at = 0 WHERE kind = 'mass_change' AND {is_hers}")
@@ -113,7 +113,10 @@ def test_what_a_signed_in_shell_overwrites_on_a_nearly_full_drive_is_protected_a
 
 
 def overwritten(cluster, count):
-    """Return a user whose files were all overwritten a moment ago, and a function that counts the good ones."""
+    """Create a user whose files have all just been overwritten.
+
+    Return the user and a function that counts the files that have their original content.
+    """
     ada = someone(cluster)
     large_folder.fill(cluster, ada, ada.mkdir("all"), count)
     at, files = int(datetime.now(UTC).timestamp() * 1e6), "FROM entry WHERE kind = 'file'"
@@ -139,7 +142,7 @@ def test_a_rewind_is_finished_after_the_gateway_was_killed_midway(make_cluster):
     cluster.wait(good, what="the first steps")
     cluster.kill_gateway()
     call.cancel()
-    cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")  # it is unfinished
+    cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")  # the rewind is unfinished
     cluster.start_gateway()
     cluster.wait(lambda: good() == 2000, 180, "the rest")
 
@@ -162,7 +165,7 @@ def test_a_client_that_wakes_after_the_gateway_has_finished_its_rewind_trashes_n
     with Gateway(cluster.address) as gateway:
         session = Session(gateway, ada.token)
         assert history.rewind(session, cluster.history.PreviewRewind(request), sleep_between_calls) == 0
-        # A preview of the unfinished rewind may be confirmed just as late.
+        # A preview of the unfinished rewind can also be confirmed after the rewind has finished.
         assert history.rewind(session, previews_of_the_rest[0]) == 0
     assert ada.names() == ["saved meanwhile"]
     assert good() == STEPS_PER_CALL + 2

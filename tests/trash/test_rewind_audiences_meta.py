@@ -1,4 +1,4 @@
-"""Neither a rewind nor a restore from the trash shows a link's visitors or a share's members anything new."""
+"""Test that rewinding or restoring from the trash never reveals anything new to link visitors or share members."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def sizes_seen(database: Meta, person: Caller, file_id: str) -> list[int]:
 
 
 def tidied(database: Meta, owner: Caller) -> tuple[str, int]:
-    """Return a folder from which private things were removed, and the moment before that."""
+    """Create a folder and remove its private content. Return its ID and a timestamp before the removal."""
     trip = database.mkdir(owner, "trip")
     passport, photo, _, named = (database.put(owner, name, 1, parent_id=trip) for name in ("id", "me", "plan", "rude"))
     moment = database.run(now)
@@ -108,7 +108,7 @@ def test_a_folder_that_was_moved_into_a_share_keeps_its_past_private(database: M
     trip, moment = tidied(database, alice)
     database.run(changes.move, alice, trip, changes.Move(public), LIMITS)
     assert list(rewind(database, alice, trip, moment)) == ["withheld"]
-    assert "withheld" not in rewind(database, alice, "", moment)  # the folder leaves the share again
+    assert "withheld" not in rewind(database, alice, "", moment)  # moves the folder back out of the share
 
 
 def test_undo_takes_an_old_draft_back_from_a_member(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -167,12 +167,15 @@ def test_no_step_of_a_random_rewind_shows_a_link_anything_new(database: Meta, se
 
 
 def check_random_rewind(database: Meta, chance: random.Random) -> None:
-    """Change and publish a new drive at random, and rewind it with a new plan for each step, as after many crashes."""
+    """Make random changes and links in a new drive, then check that a rewind reveals nothing new.
+
+    Each step uses a new plan, as if the rewind had crashed repeatedly.
+    """
     ada = database.enroll()
     shown: dict[str, set[tuple[str, str | None]]] = {}
 
     def visible(top_id: str) -> set[tuple[str, str | None]]:
-        """Return the names and the versions that a link shows now, each with its entry."""
+        """Return the names and versions that a link currently shows, each paired with its entry ID."""
         live = tree_of(database, ada.root_id)
         tops = tuple(f"{path}/" for path, (entry_id, _) in live.items() if entry_id == top_id)
         below = {path: found for path, found in live.items() if f"{path}/".startswith(tops)}

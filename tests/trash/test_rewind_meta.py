@@ -1,4 +1,4 @@
-"""A rewind gives back the tree of a moment, can be undone, and takes short transactions."""
+"""Test that a rewind restores the file tree to a point in time, can be undone and uses short transactions."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ Tree = dict[str, tuple[str, str | None]]
 
 
 def tree_of(database: Meta, top_id: str) -> Tree:
-    """Return the entry and the version at each path."""
+    """Map each path to its entry ID and version ID."""
     entries, found = database.rows("SELECT entry_id, parent_id, name, version_id FROM entry ORDER BY name"), {}
     folders = [(top_id, "")]
     for folder_id, path in folders:
@@ -58,13 +58,13 @@ def rewinds_of(database: Meta) -> Rewinds:
 
 
 def previewed_rewind(database: Meta, person: Caller, folder_id: str, moment: int | None, **options: bool) -> Preview:
-    """Carry out a rewind as clients do, and return its preview. Without a moment, undo the last one."""
+    """Run a rewind as a client would, and return its preview. If `moment` is None, undo the last rewind."""
 
     async def work() -> Preview:
         rewinds = rewinds_of(database)
         chosen = Options(**options)
         preview = await rewinds.preview(person, folder_id, moment, chosen)
-        # A client learns the moment of an undo from the preview, so only with the precision of the protocol.
+        # Clients get an undo's timestamp from the preview, so they only know it to the protocol's precision.
         sent_moment = moment or micros_of(rfc3339(preview.job.target_at), "moment")
         outcome = await rewinds.rewind(person, preview.job.folder_id, sent_moment, chosen)
         assert (outcome.left_count, outcome.is_finished) == (0, True)
@@ -74,7 +74,7 @@ def previewed_rewind(database: Meta, person: Caller, folder_id: str, moment: int
 
 
 def rewind(database: Meta, person: Caller, folder_id: str, moment: int | None, **options: bool) -> dict[str, list[str]]:
-    """Carry out a rewind, and return the paths of its preview by action."""
+    """Run a rewind, and return the paths in its preview, grouped by action."""
     preview = previewed_rewind(database, person, folder_id, moment, **options)
     return {action: [one.path for one in preview.changes if one.action == action] for action in preview.counts}
 
@@ -117,7 +117,7 @@ def test_any_changes_are_rewound_exactly_and_so_is_the_rewind(database: Meta, al
 
 
 def predicted(before: Tree, listed: list[Change]) -> dict[str, str]:
-    """Return the entry at each path, if exactly what the preview says happens."""
+    """Return the entry ID expected at each path if the rewind does exactly what the preview says."""
     placed = {one.entry_id: one.path for one in listed if one.action in {"moved", "restored"}}
     trashed = {one.entry_id for one in listed if one.action == "trashed"}
     paths = {"": ""}
@@ -132,7 +132,7 @@ def predicted(before: Tree, listed: list[Change]) -> dict[str, str]:
 
 
 def check_preview(before: Tree, listed: list[Change], after: Tree) -> None:
-    """Check that a rewind has changed exactly what its preview named, and as many files as it counted."""
+    """Check that a rewind made exactly the changes listed in its preview, and that the file counts match."""
     expected = predicted(before, listed)
     restored = tuple(f"{one.path}/" for one in listed if one.action == "restored")
     old = dict(before.values())
@@ -228,7 +228,7 @@ def test_a_rewind_is_not_resumed_by_others_or_after_its_undo(database, alice, bo
 
 
 class Interleaving:
-    """A database on which something else happens between a rewind's plan and its first transaction."""
+    """A database that runs a callback between planning a rewind and its first transaction."""
 
     def __init__(self, database, meanwhile):
         self._database = database.database
@@ -242,7 +242,7 @@ class Interleaving:
 
 
 def half_rewound(database, person):
-    """Add two files, and begin a rewind that has trashed one of them. Return its plan."""
+    """Add two files, start a rewind and let it trash only one of them. Return the plan."""
     moment = database.run(now)
     for name in "ab":
         database.put(person, name, 1)
@@ -485,7 +485,7 @@ def test_a_rewind_into_a_share_gives_members_nothing_that_was_written_outside(
 def test_a_step_that_another_worker_has_taken_does_not_count_as_failed(
     database: Meta, alice: Caller, seed: int, steps_ahead: int
 ) -> None:
-    """The job queue joins a rewind that plans for over a minute."""
+    """If planning takes more than a minute, the job queue starts working on the same rewind."""
     chance = random.Random(seed)
     for _ in range(15):
         stir(database, alice, chance, "pppfffd")

@@ -1,4 +1,4 @@
-"""Rewinding an editor's save restores the document's previous content, whichever steps the editor took."""
+"""Test that rewinding an editor's save restores the document's previous content, however the editor saved it."""
 
 from __future__ import annotations
 

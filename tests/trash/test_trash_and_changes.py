@@ -31,7 +31,7 @@ NOT_A_TOKEN = [
 
 
 def call(user: User, request: Any) -> Any:
-    """Call the RPC that belongs to this type of request, as this user."""
+    """Call the RPC that matches the request's type, as this user."""
     request.session_token = user.token
     name = type(request).__name__.removesuffix("Request")
     stub = user.cluster.files if hasattr(user.cluster.files, name) else user.cluster.history
@@ -139,7 +139,7 @@ def test_a_folder_is_deleted_when_it_is_empty_unless_all_of_it_may_go(user: User
 def test_names_are_judged_before_anything_happens(user: User, name: str) -> None:
     file_id = user.upload("file", b"1").file_id
     requests: list[Any] = [pb.RenameFileRequest(file_id=file_id, new_name=name)]
-    if name:  # the other RPCs take an empty name as "keep the name"
+    if name:  # the other RPCs treat an empty name as "keep the name"
         requests += [
             pb.MoveFileRequest(file_id=file_id, new_name=name),
             pb.CopyFileRequest(file_id=file_id, new_name=name),
@@ -176,7 +176,7 @@ def test_lists_go_on_by_their_token_and_know_no_other(user: User) -> None:
         ):
             with refused("INVALID_ARGUMENT", "invalid_field"):
                 call(user, request)
-    with refused("INVALID_ARGUMENT", "invalid_field"):  # a page token of another list
+    with refused("INVALID_ARGUMENT", "invalid_field"):  # a page token from a different list
         call(user, pb.ListFilesRequest(page_token=write_token("share", "a", file_id)))
     for size in (-1, 1001):
         with refused("INVALID_ARGUMENT", "invalid_field"):

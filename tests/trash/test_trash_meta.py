@@ -1,4 +1,4 @@
-"""The trash: how it is listed, restored, emptied, and deleted after its retention time."""
+"""Tests for listing, restoring from and emptying the trash, and for trash expiry."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def pages(database: Meta, person: Caller, limit: int) -> list[list[Trashed]]:
     return line
 
 
-# Lists
+# Listing
 
 
 @pytest.mark.parametrize("limit", [1, 2, 3, 100])
@@ -104,7 +104,7 @@ def test_what_is_restored_is_where_it_was_with_its_versions_and_its_shares(
     database.run(sharing.share, alice, inner, bob.email, Terms("read", None))
 
     def stored() -> list[object]:
-        database.sql("UPDATE entry SET stamp = 0")  # stamps never return
+        database.sql("UPDATE entry SET stamp = 0")  # change tokens never revert to an earlier value
         return [rows for name, rows in database.digest().items() if name in ("entry", "version", "extent", "share")]
 
     before = stored()
@@ -159,7 +159,7 @@ def test_without_its_place_it_waits_until_it_is_told_where(database: Meta, alice
     folder, target = database.mkdir(alice, "folder"), database.mkdir(alice, "target")
     ids = [trashed(database, alice, f"file{n}", 1, parent_id=folder) for n in range(4)]
     database.run(way, alice, folder)
-    database.mkdir(alice, "folder")  # has the same name, but is not the original folder
+    database.mkdir(alice, "folder")  # same name, but a different folder
     with pytest.raises(PlaceGone):
         restore(database, alice, ids[0])
     assert restore(database, alice, ids[0], RestoreTarget("")) == "/file0"
@@ -280,7 +280,7 @@ def test_of_those_that_come_back_to_one_name_at_once_all_get_one(database: Meta,
     assert sorted(answers) == ["/file", "/file (2)", "/file (3)", "/file (4)"]
 
 
-# Emptying, and the end of the retention time
+# Emptying and expiry
 
 
 def test_emptying_ends_what_was_there_then_so_many_at_a_time(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -311,7 +311,7 @@ def test_what_has_lain_in_the_trash_too_long_goes_and_each_is_an_event(
     trashed(database, alice, "young", 3)
     due = database.run(trash.due, HOUR, 10)
     assert {one for one, _ in due} == {file_id, folder, theirs}
-    restore(database, bob, theirs)  # between the two calls
+    restore(database, bob, theirs)  # after `trash.due` has listed it, but before `trash.end` runs
     assert database.run(trash.end, due, HOUR) == 2
     assert database.run(trash.due, HOUR, 10) == []
     messages = database.run(lambda: {one.message for one in Event.select().where(Event.kind == "trash.ended")})

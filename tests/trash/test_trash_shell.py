@@ -1,4 +1,4 @@
-"""Test the shell's commands trash, restore and versions with a real gateway."""
+"""Tests for the `trash`, `restore` and `versions` shell commands, against a real gateway."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def alice(hers: User, tmp_path: Path) -> Person:
 
 
 def trashed(alice: Person) -> list[str]:
-    """Return the original paths of everything in the trash, the newest first."""
+    """Return the original paths of everything in the trash, newest first."""
     return [entry["path"] for entry in json.loads(alice.here("trash", "--json"))]
 
 

@@ -1,4 +1,4 @@
-"""The versions of a file: how they are listed, restored and deleted, and how many are kept."""
+"""Tests for listing, restoring and deleting file versions, and for the version limit."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ def alice(database: Meta) -> Caller:
 
 
 def put(database: Meta, person: Caller, name: str, *sizes: int, parent_id: str = "", keep: int = KEEP) -> str:
-    """Upload a file with one version for each size, all with different digests, and return its id.
+    """Upload one version of a file per size, each with a different digest, and return the file's id.
 
-    `parent_id` may also be the id of the file.
+    `parent_id` can also be the id of the file itself.
     """
     file_id = ""
     for size in sizes:
@@ -121,7 +121,7 @@ def test_a_restore_counts_in_the_quota_exactly_also_when_several_come_at_once(da
     ids = [put(database, carol, name, 20, 5) for name in ("a", "b", "c")]
     answers = database.race([partial(versions.restore, carol, one, 1, None, KEEP) for one in ids])
     assert answers == [3, 3, 3]
-    assert sorted(len(sizes(database, carol, one)) for one in ids) == [2, 2, 3]  # two found no free storage
+    assert sorted(len(sizes(database, carol, one)) for one in ids) == [2, 2, 3]  # two had to delete a version to fit
     assert database.used(carol.account_id) == (95, 0)
     database.check_books(carol)
 
@@ -194,7 +194,10 @@ def test_a_restore_and_an_upload_at_once_are_two_versions_and_no_loss(database: 
 
 
 def written_by_another(database: Meta, alice: Caller, bob: Caller) -> str:
-    """Upload two versions as the owner, and three as another person while only two are kept. Return the file's id."""
+    """Upload two versions as the owner, then three as another user with a version limit of two.
+
+    Return the file's id.
+    """
     file_id = put(database, alice, "file", 1, 2)
     database.run(sharing.share, alice, file_id, bob.email, Terms("write", None))
     put(database, bob, "file", 3, 4, 5, parent_id=file_id, keep=2)
@@ -270,7 +273,7 @@ def test_a_lower_limit_reaches_all_files_in_several_rounds(
     upkeep = Versions(database.database, config.Drive(keep_versions=2))
     asyncio.run(upkeep.end_old())
     assert [len(sizes(database, alice, one)) for one in file_ids] == [2, 4, 4]
-    for _ in range(5):  # the deleted versions of each file may take a round, too
+    for _ in range(5):  # each file's deleted versions may take up a run too
         asyncio.run(upkeep.end_old())
     assert [len(sizes(database, alice, one)) for one in file_ids] == [2, 2, 2]
     database.check_books(alice)

@@ -1,6 +1,6 @@
-"""The certificate authority, and the certificates and keys on disk.
+"""Tests for the certificate authority (CA), and for certificates and keys on disk.
 
-Other users cannot read the keys, a crash leaves all files usable, and a certificate is valid only for its holder.
+Other users can't read the keys, a crash leaves every file usable, and a certificate is only valid for its holder.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ NODE4 = node_identity("node4")
 
 
 class Clock:
-    """A clock that only the test moves."""
+    """A fake clock that the test advances manually."""
 
     def __init__(self) -> None:
         self.now = time.time()
@@ -90,7 +90,7 @@ def snapshot(folder: Path) -> dict[str, bytes]:
 
 
 def verify(authority: Authority, pem: bytes, name: str, moment: float | None = None) -> None:
-    """Verify a certificate for use by a server and by a client, with rules that are not ours.
+    """Verify a certificate for both server and client use, with a third-party verifier.
 
     Raises: VerificationError.
     """
@@ -107,7 +107,7 @@ def request_of(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey) -> bytes:
     return builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
 
 
-# The authority
+# The certificate authority
 
 
 def test_an_authority_is_made_once_and_its_files_are_its_owners_alone(tmp_path: Path) -> None:
@@ -126,7 +126,7 @@ def test_an_authority_is_made_once_and_its_files_are_its_owners_alone(tmp_path: 
 
 
 def test_what_was_signed_stays_good_when_only_the_key_is_left(tmp_path: Path, authority: Authority) -> None:
-    """A crash between writing the two files of a new authority leaves the same state."""
+    """This is also the state after a crash between writing a new CA's two files."""
     issued = authority.issue(Credentials(tmp_path / "node", NODE4).request(), NODE4)
     (tmp_path / "authority" / "ca.crt").unlink()
     again = Authority.create(tmp_path / "authority")
@@ -166,7 +166,7 @@ def test_a_damaged_authority_is_told(tmp_path: Path, authority: Authority, name:
     request = Credentials(tmp_path / "node", NODE4).request()
     with pytest.raises(SettingsWrong):
         sign_there(tmp_path / "authority", request)
-    assert authority.known  # a running process still trusts its authorities, but signs nothing
+    assert authority.known  # a running process still trusts its CAs, but can't sign anything
     with pytest.raises(SettingsWrong):
         authority.issue(request, NODE4)
 
@@ -231,7 +231,7 @@ def test_no_name_is_given_that_is_the_clusters_or_none(authority: Authority, fol
         authority.issue(Credentials(folder, THE_GATEWAY).request(), THE_GATEWAY, [name])
 
 
-# Certificates and keys of machines
+# Machine certificates and keys
 
 
 def test_a_key_is_asked_for_until_its_answer_came(authority: Authority, folder: Path) -> None:
@@ -300,7 +300,7 @@ def test_a_crash_after_the_certificate_leaves_the_new_credentials(authority: Aut
     new_key = (folder / "node4.next.key").read_bytes()
     credentials.accept(authority.issue(credentials.request(), NODE4).certificate, authority.bundle)
     serial = credentials.serial
-    # Restore the files as they were before the new key was moved.
+    # Put the files back as they were before the new key was moved into place.
     (folder / "node4.key").write_bytes(old_key)
     private_files.write(folder / "node4.next.key", new_key)
     again = Credentials.open(folder, NODE4)
@@ -308,14 +308,14 @@ def test_a_crash_after_the_certificate_leaves_the_new_credentials(authority: Aut
     assert again.serial == serial
     assert again.tls.key == new_key
     assert again.pending == ""
-    again.request()  # the next request finishes the move
+    again.request()  # the next request completes the move
     assert (folder / "node4.key").read_bytes() == new_key
 
 
 def test_credentials_that_change_are_read_again(authority: Authority, folder: Path) -> None:
     credentials = join(authority, folder)
     before = credentials.tls
-    join(authority, folder)  # stands for another process
+    join(authority, folder)  # simulates another process
     assert credentials.tls != before
     assert credentials.serial == serial_of_pem(credentials.tls.certificate)
 
@@ -382,7 +382,7 @@ def test_credentials_are_due_when_a_third_of_their_time_is_left(
     assert credentials.renew_at == pytest.approx(clock.now + days * DAY_S * 2 / 3, abs=2)
 
 
-# Several authorities
+# Multiple CAs
 
 
 def test_the_authority_is_exchanged_without_a_moment_of_distrust(authority: Authority, folder: Path) -> None:
@@ -393,7 +393,7 @@ def test_the_authority_is_exchanged_without_a_moment_of_distrust(authority: Auth
     assert credentials.learn(authority.bundle)
     assert not credentials.learn(authority.bundle)
     assert credentials.renew_at > time.time()
-    assert join(authority, folder / "x").serial  # the old authority still signs
+    assert join(authority, folder / "x").serial  # the old CA is still signing
     authority.use_ca(new)
     assert credentials.learn(authority.bundle)
     assert credentials.renew_at == 0
@@ -540,7 +540,7 @@ def test_whatever_keeps_a_certificate_from_being_renewed_it_is_tried_again(
     assert failure.endswith(": OSError: [Errno 28] No space left on device")
 
 
-# The record of the cluster that a machine joined
+# The record of which cluster a machine joined
 
 
 def test_what_a_machine_joined_is_kept(folder: Path) -> None:

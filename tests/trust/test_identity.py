@@ -1,4 +1,4 @@
-"""A certificate's holder is read from the one DNS name that belongs to the cluster, and never from several."""
+"""Tests for reading the holder's identity from a certificate, which must have exactly one cluster DNS name."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ SERIAL = 0xABCDEF
 
 
 def certificate(*names: str, subject: str = "", address: str = "") -> bytes:
-    """Create a certificate with these names only. Without `names` and `address` it has no extension for names."""
+    """Create a certificate with only the given names.
+
+    If `names` and `address` are both empty, it has no subject alternative name extension.
+    """
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, subject)] if subject else [])
     told: list[x509.GeneralName] = [x509.DNSName(each) for each in names]
     if address:

@@ -1,4 +1,4 @@
-"""Tell the placeholders of templates from secrets that somebody has chosen or generated."""
+"""Tests for distinguishing template placeholders from secrets that someone chose or generated."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Start gateways whose secrets are placeholders, as an operator leaves them who copies a template."""
+"""Tests for starting a gateway with placeholder secrets, as left by an admin who copied a template."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def placeholder_warnings(cluster, key):
 
 
 def test_a_new_drive_that_others_can_reach_refuses_a_placeholder_until_it_is_replaced(drive):
-    # Each refusal also shows that the one before it has not turned the drive into an existing one.
+    # Each rejection also proves that the previous attempt didn't make the server count as an existing installation.
     ways = [{"gateway_host": "0.0.0.0"}, {"web_host": "0.0.0.0", "web_port": free_port()}, BEHIND_PROXY]
     for reachable in ways:
         ran = drive.run("gateway", "--data-dir", str(drive.data), timeout_s=60, admin_key=PLACEHOLDER, **reachable)
@@ -45,7 +45,7 @@ def test_a_new_drive_that_others_can_reach_refuses_a_placeholder_until_it_is_rep
 
 
 def test_an_existing_drive_keeps_running_and_alerts_its_operator(drive, httpserver):
-    # A drive that only this machine can reach may begin with placeholders.
+    # A server that's only reachable from this machine is allowed to start with placeholders.
     secrets = {
         "admin_key": PLACEHOLDER,
         "cluster_secret": "change-me-cluster-secret",

@@ -1,4 +1,4 @@
-"""Nodes join by code and talk TLS, with the production defaults."""
+"""Scenario with production defaults: nodes join with a join code and communicate over TLS."""
 
 from contextlib import closing
 

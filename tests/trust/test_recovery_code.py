@@ -1,4 +1,4 @@
-"""A running drive keeps its kit on the nodes, sealed for the code that its operator has confirmed."""
+"""Tests that a running cluster stores its recovery kit on the nodes, sealed with the code the admin confirmed."""
 
 import json
 import shutil
@@ -47,7 +47,7 @@ def test_one_sheet_opens_the_current_secrets_on_every_node_until_it_is_replaced(
     assert (tmp_path / "new/secrets/master.key").read_bytes() == keys
     run_secrets(tmp_path / "new", "confirm", typed=code)
 
-    # Neither a restart nor an unconfirmed code sends a kit.
+    # Neither a restart nor an unconfirmed code causes a new recovery kit to be sent.
     before = file.read_bytes()
     run_secrets(cluster.data, "code", "--sheet", tmp_path / "sheet.txt")
     cluster.stop_gateway()

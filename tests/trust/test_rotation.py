@@ -1,4 +1,4 @@
-"""Replace the cluster secret and the master key while a user works. No request may fail."""
+"""Tests rotating the cluster secret and the master key while a user is active. No request may fail."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ TRANSIENT = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.ABORTED, grpc.StatusCo
 
 @pytest.fixture
 def elsewhere(tmp_path: Path) -> Path:
-    """Return the data folder of another machine."""
+    """The data folder of a second machine."""
     return tmp_path / "elsewhere"
 
 
 @pytest.fixture
 def cluster(make_cluster: Callable[..., Cluster], elsewhere: Path) -> Cluster:
-    """Start a gateway and node1 with one data folder, and node2 with another one and a copy of the secret."""
-    # Without maintenance, so that the gateway does not wrap the accounts' keys again during the test.
+    """Start a gateway and node1 in one data folder, and node2 in another with a copy of the secret."""
+    # Keep maintenance from running, so that the gateway doesn't rewrap the account keys during the test.
     settings = {"upkeep_round_s": 3600, "cluster_offline_after_s": 60}
     cluster = make_cluster(nodes=1, start=False, **settings)
     cluster.start()
@@ -54,7 +54,7 @@ def cluster(make_cluster: Callable[..., Cluster], elsewhere: Path) -> Cluster:
 
 
 def secrets(data: Path, *words: object, exit_code: int = Exit.OK) -> str:
-    """Run `cloudgrpc secrets` for this data folder, and return its output."""
+    """Run `cloudgrpc secrets` on the given data folder and return its output."""
     told = io.StringIO()
     with redirect_stdout(told), redirect_stderr(told):
         left = cli.run(["secrets", "--data-dir", str(data), *map(str, words)])
@@ -67,7 +67,7 @@ def fingerprints(data: Path, name: str) -> list[str]:
 
 
 class Work:
-    """A user who uploads and downloads continuously, and retries as clients do."""
+    """A user who uploads and downloads continuously, retrying as a real client would."""
 
     def __init__(self, user: User) -> None:
         self._user = user
@@ -98,7 +98,7 @@ class Work:
             self.lost.append(f"{name} differs")
 
     def _persist(self, what: str, action: Callable[[], Any]) -> Any:
-        """Repeat `action` while it fails for a moment. Return its result, or None if it failed for good."""
+        """Run `action`, retrying transient errors. Return its result, or None if it ultimately fails."""
         for left in reversed(range(TRIES)):
             try:
                 answer = action()
@@ -114,7 +114,10 @@ class Work:
 
 
 def is_refused(port: int, secret: str) -> bool:
-    """Return whether the server on this port refuses this cluster secret. The request itself is invalid on purpose."""
+    """Return whether the server on `port` rejects the given cluster secret.
+
+    The request itself is deliberately invalid.
+    """
     with grpc.insecure_channel(f"{HOST}:{port}", options=rpc.CHANNEL_OPTIONS) as channel:
         heartbeat = NodeServiceStub(channel).Heartbeat
         try:
@@ -125,9 +128,9 @@ def is_refused(port: int, secret: str) -> bool:
 
 
 def wait_known(cluster: Cluster, changes: int) -> None:
-    """Wait until each process has read this many changes of the cluster secret.
+    """Wait until every process has picked up the given number of changes to the cluster secret.
 
-    A person needs longer than that to go from one machine to the next, but a script does not.
+    A person would take longer than this to move from one machine to the next, but a script has to wait.
     """
 
     def is_known() -> bool:
@@ -148,7 +151,7 @@ def test_both_keys_are_changed_under_load_and_no_request_is_lost(cluster: Cluste
         secrets(here, "add", "cluster")
         new_secret = key_file.read_text().splitlines()[1]
         new = fingerprints(here, "cluster")[1]
-        # The second machine gets the new secret later. Until then nobody may send it a secret that it does not know.
+        # The second machine gets the new secret later. Until then, it must not be sent a secret that it doesn't know.
         cluster.wait(lambda: not is_refused(cluster.port, new_secret), what="the new one accepted")
         before_carrying = work.done["download"]
         cluster.wait(lambda: work.done["download"] > before_carrying + 3, what="work on one machine's knowledge")

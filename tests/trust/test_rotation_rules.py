@@ -1,4 +1,7 @@
-"""Laws of rotating a secret, whose file has one secret a line: no line is lost or added, and the first is in use."""
+"""Property tests for rotating a secret file, which contains one secret per line.
+
+No line is lost or added, and the first line is the active secret.
+"""
 
 from __future__ import annotations
 

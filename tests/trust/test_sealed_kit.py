@@ -1,4 +1,4 @@
-"""Recovery codes as people type them, and the sealed kits that they open."""
+"""Tests for parsing recovery codes as people type them, and for opening sealed recovery kits."""
 
 import io
 import itertools

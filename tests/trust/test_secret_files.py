@@ -1,4 +1,4 @@
-"""Secrets in files: how they are rotated in three steps, saved in one archive, and restored."""
+"""Tests for secret files: three-step rotation, backup to a single archive, and restore."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def restore(config: Config, path: Path) -> list[str]:
 
 @pytest.fixture
 def config(tmp_path: Path) -> Config:
-    """Return the settings of a gateway that has started once, and so has created its secrets."""
+    """The settings of a gateway that has already started once and created its secrets."""
     config = Config(data=Data(folder=str(tmp_path / "data")))
     made(config)
     return config
@@ -178,7 +178,7 @@ def test_nothing_that_is_listed_tells_a_secret(config: Config) -> None:
 
 
 def test_all_secrets_come_back_from_a_backup(config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)  # a config.toml in the working folder is saved, too
+    monkeypatch.chdir(tmp_path)  # a config.toml in the working directory would be backed up too
     SecretFile(config, "master").add()
     certs = config.data_folder / "certs"
     private_files.make_folder(certs)
@@ -234,7 +234,7 @@ def test_half_of_a_restore_is_finished_by_another(config: Config, tmp_path: Path
 
 
 def repacked(path: Path, change: dict[str, bytes | None]) -> None:
-    """Replace these files in the archive. None removes a file."""
+    """Replace the given files in the archive. A value of None removes the file."""
     with tarfile.open(path) as tar:
         files = {name: tar.extractfile(name).read() for name in tar.getnames()}  # type: ignore[union-attr]
     with tarfile.open(path, "w") as tar:

@@ -1,4 +1,4 @@
-"""The secrets of this machine: created if none is configured, closed to other users, and read again after a change."""
+"""Tests for this machine's secrets: created unless configured, private to their owner, and reloaded on change."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def config(tmp_path: Path) -> Config:
 
 
 class Clock:
-    """A clock that only the test moves."""
+    """A fake clock that the test advances manually."""
 
     def __init__(self) -> None:
         self.now = 0.0
@@ -50,7 +50,7 @@ class Clock:
         return self.now
 
     def pass_by(self) -> None:
-        """Let enough time pass that the secrets' files are checked again."""
+        """Advance the clock far enough for the secret files to be checked again."""
         self.now += LOOK_S
 
 

@@ -1,4 +1,4 @@
-"""Test `cloudgrpc secrets` with and without a running gateway: its output and what it refuses."""
+"""Tests for the output and errors of `cloudgrpc secrets`, with and without a running gateway."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ def test_an_old_master_key_is_removed_unasked_only_by_who_is_sure(tmp_path: Path
     data = tmp_path / "data"
     secrets(data, "add", "master")
     secrets(data, "add", "master")
-    os.utime(data / "secrets" / "master.key", (0, 0))  # an old change, which all processes have read by now
+    os.utime(data / "secrets" / "master.key", (0, 0))  # backdate the change, so every process must have read it
     (master,) = (each for each in json.loads(secrets(data, "list", "--json")) if each["name"] == "master")
     nobody = ("--gateway", "127.0.0.1:9", "remove", "master", master["fingerprints"][1])
     told = secrets(data, *nobody, exit_code=Exit.USAGE)
@@ -110,7 +110,7 @@ def test_who_needs_an_old_master_key_is_asked_only_when_no_process_uses_it_any_m
     old, new = master["fingerprints"]
     secrets(data, "use", "master", new)
     in_an_hour = time.time() + 3600
-    # The change counts as recent for as long as the test runs.
+    # Make the change count as recent for the whole test.
     os.utime(data / "secrets" / "master.key", (in_an_hour, in_an_hour))
     told = secrets(data, "--gateway", "127.0.0.1:9", "remove", "master", old, "--yes")
     assert -1 < told.find("Waiting") < told.find("Couldn't check with the gateway")

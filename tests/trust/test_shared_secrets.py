@@ -1,4 +1,4 @@
-"""Test two gateways on one database: they need the same secrets, and the second one does not start without them."""
+"""Tests that a second gateway on the same database only starts if it has the first gateway's secrets."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
         said = second.err.read_text()
         assert "this database encrypt files with master key" in said
         assert "cloudgrpc secrets backup FILE" in said
-        # `secrets restore`, which the hint suggests, needs a folder without secrets.
+        # The hint suggests `secrets restore`, which needs a folder without any secrets.
         assert not list(data.glob("secrets/*"))
         saved = str(tmp_path / "saved.tar")
         for folder, subcommand in ((cluster.data, "backup"), (data, "restore")):

@@ -1,4 +1,4 @@
-"""Test TLS between real processes: a working cluster, and every certificate that gateway or nodes must refuse."""
+"""Tests for TLS between real processes: a working cluster, and every certificate a gateway or node must reject."""
 
 from __future__ import annotations
 
@@ -78,14 +78,14 @@ def tls(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
 
 
 def issued(folder: Path, authority: Authority, identity: Identity, roots: bytes) -> rpc.Tls:
-    """Issue a certificate for this identity by `authority`. Its owner trusts the authorities in `roots`."""
+    """Have `authority` issue a certificate for `identity`. The holder trusts the CAs in `roots`."""
     credentials = Credentials(folder, identity)
     certify(authority, credentials, [])
     return rpc.Tls(credentials.tls.key, credentials.tls.certificate, roots)
 
 
 def expired(tls: TlsCluster, folder: Path, identity: Identity) -> rpc.Tls:
-    """Issue a certificate by the cluster's own authority that expired an hour ago."""
+    """Issue a certificate that is signed by the cluster's own CA but expired an hour ago."""
     then = Authority(tls.certs, 60 / DAY_S, lambda: time.time() - 3600)
     return issued(folder, then, identity, tls.authority.bundle)
 
@@ -103,10 +103,11 @@ def asked(
     request: Any,
     secret: str = "",
 ) -> Any:
-    """Call a gateway or node with this certificate, and return its reply.
+    """Call a gateway or node with the given certificate and return its response.
 
-    `shown`: the certificate, or None for none. `secret`: "" for the cluster's own. Raises: the CloudError that explains
-    the refusal.
+    `shown` is the client certificate, or None to present none. An empty `secret` means the cluster's real secret.
+
+    Raises: the CloudError that explains why the call was rejected.
     """
 
     async def ask() -> Any:
@@ -136,7 +137,7 @@ def events(tls: TlsCluster, kind: str) -> list[str]:
 
 
 def told_by(tls: TlsCluster, name: str, words: str) -> None:
-    """Wait until the side that refused a connection has logged these words."""
+    """Wait until the process that rejected a connection has logged the given text."""
     tls.wait(lambda: words in tls.programs[name].err.read_text(), what=f"{name} saying {words!r}")
 
 
@@ -155,7 +156,7 @@ def test_the_whole_job_is_done_with_tls_and_a_lost_copy_goes_from_node_to_node(t
     holder = tls.holders(lost)[0]
     tls.chunk_files(holder)[lost].unlink()
     assert alice.download(file_id) == content
-    assert "node1" in admin(tls, "--nodes")  # the command finds the certificate of the authority in the data folder
+    assert "node1" in admin(tls, "--nodes")  # the command finds the CA certificate in the data folder
     tls.wait(lambda: len(tls.holders(lost)) == 2, what="the copy made again")
     assert alice.download(file_id) == content
 
@@ -199,7 +200,7 @@ def test_a_server_by_another_authority_or_out_of_date_or_for_another_name_is_not
     for shown, code in (
         (issued(tmp_path / "stranger", stranger, THE_GATEWAY, bundle), "certificate_untrusted"),
         (expired(tls, tmp_path, THE_GATEWAY), "certificate_expired"),
-        (tls.tls_of(node_identity("node2")), "certificate_elsewhere"),  # a node that pretends to be the gateway
+        (tls.tls_of(node_identity("node2")), "certificate_elsewhere"),  # a node posing as the gateway
     ):
         with serving(shown) as (port, heard), pytest.raises(CloudError) as refused:
             asked(tls, port, node1, THE_GATEWAY, "Heartbeat", pb.HeartbeatRequest())
@@ -220,7 +221,7 @@ def test_a_node_cannot_do_what_only_a_gateway_may(tls: TlsCluster) -> None:
             asked(tls, port, node2, node1, method, request)
     told_by(tls, "node1", "requires the certificate for a gateway, but node2.node.cloudgrpc was presented")
     recorded(tls, "refused.identity_wrong", "node1 rejected", "but node2.node.cloudgrpc was presented")
-    # A node may read chunks from another node, so only the unknown chunk is an error.
+    # Nodes are allowed to read each other's chunks, so the only error is that the chunk doesn't exist.
     with pytest.raises(CloudError) as answered:
         asked(tls, port, node2, node1, "RetrieveChunk", pb.RetrieveChunkRequest(chunk_id=chunk))
     assert answered.value.code == "chunk_missing"
@@ -300,7 +301,7 @@ def test_plaintext_to_tls_is_explained_and_recorded(tls: TlsCluster) -> None:
     with pytest.raises(TlsExpected):
         registered(tls, None)
     recorded(tls, "refused.handshake_refused", f"(port {tls.cluster_port})", "the client used plaintext")
-    assert ".cc:" not in tls.gateway.err.read_text()  # no message from gRPC's own source code, which would contain this
+    assert ".cc:" not in tls.gateway.err.read_text()  # gRPC's own log messages would contain this
 
 
 def test_who_was_spoken_to_with_tls_never_hears_plaintext_again(tls: TlsCluster) -> None:
@@ -352,7 +353,7 @@ def test_a_revoked_node_is_refused_by_the_gateway_and_by_the_other_nodes(tls: Tl
 
 def test_a_connection_does_not_outlive_the_certificate_it_was_made_with(tls: TlsCluster, tmp_path: Path) -> None:
     over = CertificateOver.code
-    for life_s in (2, 8, 32):  # increasing, because a busy machine may need the first lifetimes just to connect
+    for life_s in (2, 8, 32):  # a busy machine may use up the shorter lifetimes just connecting
         short = Authority(tls.certs, life_s / DAY_S)
         shown = issued(tmp_path / f"{life_s}", short, node_identity("node2"), tls.authority.bundle)
         with closing(tls_channel(tls.cluster_port, shown, THE_GATEWAY)) as channel:
@@ -364,7 +365,7 @@ def test_a_connection_does_not_outlive_the_certificate_it_was_made_with(tls: Tls
 
 
 def answer(tls: TlsCluster, channel: grpc.Channel) -> str:
-    """Send a heartbeat that the gateway must refuse, and return the error code."""
+    """Send a heartbeat that the gateway must reject, and return the error code."""
     request = pb.HeartbeatRequest(node_id="node2", instance_id=STRANGER)
     metadata = ((rpc.SECRET_KEY, secret_of(tls).current),)
     with pytest.raises(grpc.RpcError) as failed:
@@ -409,10 +410,10 @@ def test_a_connection_is_made_anew_after_a_while_and_no_call_is_lost(tls: TlsClu
 
 
 def test_no_chunk_is_refused_by_a_connection_whose_age_is_up() -> None:
-    """Repeat a chunk's call when its connection ends because of its age.
+    """A chunk request is retried if its connection is closed for reaching its maximum age.
 
-    gRPC itself repeats only small calls. By chance a chunk rarely meets several ending connections in a row, so this
-    server refuses each one twice.
+    gRPC only retries small requests by itself. A chunk rarely hits several closing connections in a row by chance, so
+    this server rejects every chunk twice.
     """
     data, peers, met = bytes(512 << 10), set[str](), Counter[bytes]()
 
@@ -471,7 +472,7 @@ def test_a_node_that_refuses_for_ever_as_if_for_its_age_is_not_asked_for_ever() 
 
 
 def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: Path) -> None:
-    """Certificates are valid for 12 s and renewed after 8 s. A process that stops for 3 s can still renew in time."""
+    """Certificates last 12 s and are renewed after 8 s, so a process that stalls for 3 s still renews in time."""
     tls = TlsCluster(tmp_path / "brief", nodes=2, days=12 / DAY_S)
     try:
         tls.start()
@@ -484,13 +485,13 @@ def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: 
             transfers = Transfers(Session(gateway, user.token))
             after = 2
             while after:
-                uploaded = transfers.upload_file(source)  # each round stores another version
+                uploaded = transfers.upload_file(source)  # each iteration adds a version
                 transfers.download_file(uploaded.file_id, back)
                 assert back.read_bytes() == source.read_bytes()
                 after -= all(tls.tls_of(name).certificate != first[name] for name in names)
         assert events(tls, "node.offline") == []
         assert "failed on chunk" not in tls.gateway.err.read_text()
-        for node_id in ("node1", "node2"):  # both use their new certificate from the next call or heartbeat on
+        for node_id in ("node1", "node2"):  # both sides use the new certificate from the next call or heartbeat
             for log, port in ((tls.gateway.err, tls.node_port(node_id)), (tls.node(node_id).err, tls.cluster_port)):
                 words = f"reconnecting to {HOST}:{port} "
                 tls.wait(lambda log=log, words=words: words in log.read_text(), what=f"{words!r} in {log.name}")
@@ -507,7 +508,7 @@ def test_beyond_this_machine_nobody_listens_in_plaintext_and_both_ways_out_are_t
 
 
 class Heard(grpc.GenericRpcHandler):
-    """Records all calls and implements none."""
+    """An RPC handler that records every call but implements no methods."""
 
     def __init__(self) -> None:
         self.calls: list[str] = []
@@ -517,7 +518,10 @@ class Heard(grpc.GenericRpcHandler):
 
 
 class serving:  # noqa: N801 - reads as a verb
-    """A gRPC server that implements nothing, with this certificate or in plaintext. It has a port and records calls."""
+    """A stub gRPC server that uses the given certificate, or plaintext if there is none.
+
+    It implements no methods. Entering the context returns its port and the list of recorded calls.
+    """
 
     def __init__(self, tls: rpc.Tls | None, port: int = 0) -> None:
         self._heard = Heard()
@@ -537,7 +541,7 @@ class serving:  # noqa: N801 - reads as a verb
 
 
 class WithOwn(TlsCluster):
-    """A cluster whose gateway presents users a certificate from another authority."""
+    """A cluster whose gateway presents users with a certificate from a different CA."""
 
     def __init__(self, folder: Path) -> None:
         self.world = Authority.create(folder / "world")
@@ -546,7 +550,7 @@ class WithOwn(TlsCluster):
         self.give(days=10)
 
     def give(self, days: float) -> bytes:
-        """Issue and store a new certificate for users."""
+        """Issue and store a new user-facing certificate."""
         credentials = Credentials(self.folder / f"for {days} days", Identity("node", "own"))
         signs = Authority(self.folder / "world", days)
         given = signs.issue(credentials.request(), credentials.identity, ["localhost", HOST]).certificate

@@ -1,4 +1,4 @@
-"""Unpacks the archives that make.py writes: a data folder, a database dump, and a list of what they contain."""
+"""Unpacks the archives written by make.py: a data folder, a database dump and a list of the expected contents."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ def archive(step: str, engine: str) -> Path:
 
 
 def unpack(step: str, engine: str, folder: Path, database: Database | None = None) -> dict[str, Any]:
-    """Unpack an archive into `folder`, load its dump into the empty `database`, and return what it must contain."""
+    """Unpack an archive into `folder`, load its dump into the empty `database`, and return the expected data."""
     with tarfile.open(archive(step, engine)) as packed:
-        # This filter keeps the permissions of folders. Python has filters since 3.11.4.
+        # This filter preserves folder permissions. Extraction filters were added in Python 3.11.4.
         packed.extraction_filter = getattr(tarfile, "tar_filter", None)
         packed.extractall(folder)
     if database is not None:

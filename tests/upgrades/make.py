@@ -1,20 +1,20 @@
-"""Writes the archives for test_upgrades.py: the data of a cluster as a program with an earlier schema left it.
+"""Writes the archives for test_upgrades.py. Each is a snapshot of a cluster run by a version with an older schema.
 
     NNNN_name.sqlite.tar.gz      data/           the data folder: metadata.sqlite3, node storage, secrets
-                                 truth.json      what the cluster's users had in it
-    NNNN_name.postgres.tar.gz    data/           the same without metadata.sqlite3
-                                 database.sql    the database, by pg_dump
+                                 truth.json      the user data that the cluster is expected to contain
+    NNNN_name.postgres.tar.gz    data/           the same, without metadata.sqlite3
+                                 database.sql    the database, dumped by pg_dump
                                  truth.json
 
-Before you merge a new migration, keep the data that the program before it leaves. Check out that program beside this
-one. Today's test harness then runs it and fills a cluster on each engine:
+Before you merge a new migration, take a snapshot of the data that the previous version produces. Check out that version
+next to this one. The current test harness then runs it and fills a cluster on each database engine:
 
-    git worktree add --detach /tmp/before COMMIT            the last commit without the new step
-    .venv/bin/python tests/upgrades/make.py /tmp/before     writes both archives, about 30 s
+    git worktree add --detach /tmp/before COMMIT            the last commit without the new migration
+    .venv/bin/python tests/upgrades/make.py /tmp/before     writes both archives in about 30 s
     git worktree remove /tmp/before
 
-The old program runs unchanged from its own checkout, with the Python packages of this one. Features that it does not
-have yet (see SINCE) are left out. Add the features of a new migration here, so that the next archive contains them.
+The old version runs unmodified from its own checkout, using this checkout's Python packages. Features that it doesn't
+have yet are skipped (see `SINCE`). Add a new migration's features here, so that the next archive includes them.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from support.servers.postgres import Database, Postgres, wheel_install  # noqa: 
 if TYPE_CHECKING:
     from support.clients.grpc_user import User
 
-# Features that `fill` uses, by the number of the migration that introduced them.
+# The features that `fill` uses, each with the number of the migration that introduced it.
 SINCE = {
     "versions": 1,
     "closing": 2,
@@ -59,13 +59,14 @@ SINCE = {
 }
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
-# Keep uploads, trash and closed accounts for 50 years, so that they still exist in every later test run.
+# Keep uploads, trash and closed accounts for 50 years, so that they still exist whenever the tests are run.
 LASTING: dict[str, Any] = {
     "drive_upload_days": 50 * 365,
     "drive_trash_days": 50 * 365,
     "upkeep_closed_account_s": YEARS_S,
 }
-# The program refuses the payment sandbox on PostgreSQL, which production uses. This launcher skips only that check.
+# The gateway rejects the payment sandbox on PostgreSQL, which is used in production. This launcher disables only that
+# check.
 WITH_SANDBOX = """
 import importlib
 from cloudgrpc import cli
@@ -76,7 +77,7 @@ cli.main()
 
 
 class OldCluster(Cluster):
-    """A cluster of the program in another checkout, without the settings that this program does not know."""
+    """A cluster that runs the version in another checkout, omitting any settings that version doesn't support."""
 
     def __init__(self, checkout: Path, folder: Path, database: Database | None, **settings: object) -> None:
         super().__init__(folder, nodes=2, capacity_gb=2, database=database, **settings)
@@ -119,7 +120,7 @@ def make(checkout: Path, server: Postgres, into: Path) -> None:
 
 
 def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
-    """Create users and their data. Return what an upgraded cluster must still have."""
+    """Create users and their data. Return the data that the cluster must still have after an upgrade."""
     has = {what: since <= step for what, since in SINCE.items()}
     alice, bob = cluster.enroll("alice@example.org", "Alice Ngo"), cluster.enroll("bob@example.org", "Bob Tabi")
     truth: dict[str, Any] = {"people": [alice.email, bob.email], "files": {}}
@@ -181,7 +182,7 @@ def _use_drive(cluster: OldCluster, alice: User, bob: User, folder: str) -> dict
 
 
 def _buy(cluster: OldCluster, alice: User) -> list[str]:
-    """Make a completed, a failed and an open payment. Return the states of Alice's payments, newest first."""
+    """Make one completed, one failed and one pending payment. Return Alice's payment statuses, newest first."""
     for phone, tier, ends in [
         ("237670000001", "starter", "completed"),
         ("237670000011", "basic", "failed"),

@@ -1,4 +1,4 @@
-"""A drive of the last release opens with the production defaults."""
+"""Scenario with production defaults: open the data left by the last release."""
 
 import hashlib
 

@@ -1,4 +1,4 @@
-"""Data that each earlier version left opens with the current program, and nothing of it is lost."""
+"""Tests that the current version opens the data left by every earlier version without losing any of it."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ pytestmark = pytest.mark.slow
 STEPS = schema_steps.known()
 KEPT = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*.sqlite.tar.gz"))
 LASTING = {"drive_trash_days": 36_000, "drive_upload_days": 36_000, "upkeep_event_days": 36_000}
-# The oldest archive runs through every migration. Most of the others are opened only in long test runs (`soak`), since
-# copying them from SQLite to PostgreSQL tests their migrations, too.
+# The oldest archive goes through every migration. Most of the others are only opened in long (`soak`) test runs,
+# because copying them from SQLite to PostgreSQL also tests their migrations.
 USUAL = {(KEPT[0], engine) for engine in ENGINES} | {(KEPT[-1], engine) for engine in ENGINES} | {(KEPT[3], "sqlite")}
 BOTH = [
     pytest.param(step, engine, marks=[] if (step, engine) in USUAL else [pytest.mark.soak])
@@ -55,7 +55,7 @@ def test_what_an_earlier_program_left_is_all_there(
     assert _steps(cluster) == STEPS
     for node in ("node1", "node2"):
         cluster.start_node(node, ready=False)
-    for node in ("node1", "node2"):  # the kept rows show both nodes online, at their old ports
+    for node in ("node1", "node2"):  # the archived rows already list both as online, on their old ports
         out = cluster.node(node).out
         cluster.wait(lambda out=out: "joined the gateway" in out.read_text(), what=f"{node} taken in")
 
@@ -78,13 +78,13 @@ def test_what_an_earlier_program_left_is_all_there(
     _check_accounts(cluster, truth)
     assert alice.upload("new.txt", b"today").success
     assert _content(alice, "/new.txt") == b"today"
-    admin(cluster, "check")  # fails if metadata and nodes disagree
+    admin(cluster, "check")  # fails if the metadata and the nodes disagree
 
 
 def _check_sharing(alice: User, bob: User, truth: dict[str, Any], step: str) -> None:
     if "shared" in truth:
         assert [(one.filename, one.share_name) for one in bob.shared_with_me()] == [(truth["shared"],) * 2]
-        # Since schema 0018 a stranger's share waits for consent. Earlier shares count as accepted.
+        # Since schema 0018, a share from an unknown user has to be accepted first. Older shares count as accepted.
         assert bob.shared_with_me()[0].is_waiting == (step >= "0018")
         assert len(alice.shares()) == 2
     links = alice.cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=alice.token), timeout=CALL_S).links

@@ -1,4 +1,4 @@
-"""Kill the gateway during an upload of many small files. Afterwards all of them must exist, or none."""
+"""Tests that kill the gateway during a batch upload of small files. Afterwards, either all files exist or none do."""
 
 from __future__ import annotations
 

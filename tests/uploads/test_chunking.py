@@ -1,4 +1,4 @@
-"""Laws of cutting a file into chunks."""
+"""Property tests for splitting a file into chunks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test that the digest of a direct upload decides nothing for others until the gateway has verified it."""
+"""Tests that the digest claimed in a direct upload doesn't affect anyone else until the gateway has verified it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ OTHER = DATA[::-1]
 
 
 class Shared:
-    """The owner's /f/film, in a folder to which a guest may write."""
+    """An owner's file, /f/film, in a folder that a guest can edit."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.owner, self.guest = someone(cluster), someone(cluster)
@@ -58,7 +58,7 @@ def copy(user: User, file_id: str, folder: str, name: str) -> str:
 
 
 def shown(user: User, file_id: str) -> str:
-    """Return the checksum that every view of the file shows."""
+    """Return the file's checksum, and check that every view of the file reports the same one."""
     found = user.metadata(file_id)
     folder, name = found.file.parent_folder_id, found.file.filename
     request = pb.ListVersionsRequest(session_token=user.token, file_id=file_id)
@@ -162,7 +162,7 @@ def test_large_files_of_earlier_releases_count_as_claimed(shared: Shared) -> Non
     statements = importlib.import_module("cloudgrpc.meta.migrations.0015_fair_use").FILLS
     (marking,) = (one for one in statements if one.startswith("UPDATE version SET claimed_by"))
     with owner.cluster.transaction("rw") as cursor:
-        cursor.execute(f"UPDATE version SET claimed_by = '' WHERE {these}")  # as those releases left them
+        cursor.execute(f"UPDATE version SET claimed_by = '' WHERE {these}")  # as earlier releases left them
         cursor.execute(f"{marking} AND {these}")
     files = shared.file_id, forged, copied, small
     assert [shown(owner, one) for one in files] == [digest(DATA), "", "", digest(b"small")]

@@ -1,4 +1,4 @@
-"""A digest that a sender only claimed can't make anyone else skip an upload."""
+"""Tests that a sender's unverified digest can't make anyone else skip an upload."""
 
 from __future__ import annotations
 

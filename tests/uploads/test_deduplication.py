@@ -1,4 +1,4 @@
-"""Test that a content which the account has is copied instead of sent, and what a phone learns about its photos."""
+"""Tests that content an account already has is copied instead of uploaded, and for a phone's photo backup status."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def copy(user: User, name: str, data: bytes, folder: str = "", **more: Any) -> s
 
 
 def finds(user: User, data: bytes) -> list[bool]:
-    """Return whether the drive admits to a content of this size, and to this content."""
+    """Return whether the server reports a match for `data` by size alone, and by size and checksum."""
     contents = [pb.LocalContent(size=len(data), checksum=checksum) for checksum in ("", digest(data))]
     return list(call(user, "FindContents", contents=contents).found)
 

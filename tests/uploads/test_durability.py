@@ -1,4 +1,4 @@
-"""Test when a phone is told that it may delete a photo: only if the photo would survive the loss of the server."""
+"""Tests that a phone is only told it can delete a photo if the photo would survive the loss of the server."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ EARLY, OLD, WEAK, DELETED, NEW = PHOTOS = [bytes([number]) * (1000 + number) for
 
 
 def durable(user: User) -> list[bytes] | None:
-    """Return the photos that the phone may delete, or None if the cluster can promise nothing."""
+    """Return the photos that the phone can delete, or None if the cluster can't guarantee durability at all."""
     files = [pb.DeviceFile(mark=str(len(data)), size=len(data), checksum=digest(data)) for data in PHOTOS]
     request = pb.CheckBackupRequest(session_token=user.token, files=files, with_durability=True)
     found = user.cluster.uploads.CheckBackup(request, timeout=CALL_S).is_durable
@@ -55,7 +55,7 @@ def test_a_photo_is_durable_only_with_all_copies_one_elsewhere_a_later_backup_an
     assert durable(user) == []
     back_up_later(cluster)
     user.upload("new.jpg", NEW)
-    with cluster.transaction("rw") as cursor:  # both copies on the server, whatever repair has done
+    with cluster.transaction("rw") as cursor:  # put both copies on the server, even if repair moved them
         cursor.execute(f"DELETE FROM copy WHERE chunk_id = '{early}'")
         for node_id in ("node1", "node2"):
             row = f"'{early}', '{node_id}', 'good', 1"

@@ -1,6 +1,8 @@
-"""Kill the gateway at each step of an upload. Afterwards the file has its old or its new content, and nothing remains.
+"""Tests that kill the gateway at each step of an upload.
 
-All crashes run first, each with a user of its own. Checks that must wait for leases and grace periods run once after
+Afterwards, the file has either its old or its new content, and nothing is left behind.
+
+All the crashes run first, each with its own user. Checks that have to wait for leases and grace periods run once, after
 the last crash.
 """
 
@@ -31,10 +33,11 @@ pytestmark = [
 LAUNCHER = FAULTS / "crash_launcher.py"
 NEW = random.Random(1).randbytes((8 << 20) + 1)  # three chunks
 OLD = random.Random(2).randbytes((4 << 20) + 1)
-# No node dies here. But a node may wait up to 2.4 s before it reconnects to a gateway that was down for long.
+# No node is killed here, but a node can wait up to 2.4 s before reconnecting to a gateway that was down for a long
+# time.
 QUICK: dict[str, Any] = {"upkeep_inventory_s": 0.3}
 
-COMMITTED = "after commit 1"  # committed, but the client got no reply
+COMMITTED = "after commit 1"  # committed, but the client got no response
 MOMENTS = ["before begin 1", "after begin 1", "before put 1", "after put_one 1", "after put 1", "after receive 1"]
 MOMENTS += [
     "after put 3",
@@ -46,7 +49,7 @@ MOMENTS += [
 
 ENGINES = ["sqlite", "postgres"]
 EVERY_CRASH = [(engine, kind, moment) for engine in ENGINES for kind in ("over", "new") for moment in MOMENTS]
-# A short run tests only a selection: mainly crashes between two steps, while an existing file is replaced.
+# A short run only tests a subset: mainly crashes between two steps while an existing file is being replaced.
 SHORT_RUN = {("sqlite", "over", f"after {what} 1") for what in ("begin", "put_one", "receive")}
 SHORT_RUN |= {("sqlite", "over", "before commit 1"), ("sqlite", "over", COMMITTED)}
 SHORT_RUN |= {("sqlite", kind, "after _write 1") for kind in ("over", "new")}
@@ -61,12 +64,12 @@ CRASHES = [
 
 @dataclass
 class Aftermath:
-    """The state right after a crash and restart, and the replies to the client's retries."""
+    """The state right after a crash and restart, and the responses to the client's retries."""
 
     user: User
     exit_code: int
     files: list[bytes]
-    sizes: list[int]  # of all versions of the file, the oldest first
+    sizes: list[int]  # the size of each version of the file, oldest first
     used_bytes: int
     answers: list[pb.UploadFileResponse]
 
@@ -76,7 +79,7 @@ class Crashes:
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        # CRASH_ORDERS names this file relative to the working folder of the processes.
+        # CRASH_ORDERS refers to this file, relative to the processes' working directory.
         self.orders = cluster.logs / "orders"
         self.aftermaths: dict[Crash, Aftermath] = {}
 
@@ -95,18 +98,19 @@ class Crashes:
             sizes, used = versions(user), self.cluster.used_bytes(user.email)[0]
             answers = [user.upload("film.mp4", NEW, request_id="once") for _ in range(2)]
             self.aftermaths[crash] = Aftermath(user, exit_code, files, sizes, used, answers)
-        # This upload is never retried, so only the end of its lease can release it.
+        # This upload is never retried, so it's only released when its lease expires.
         self.crash(self.cluster.enroll("gone@example.org"), "after put 2")
         self.settle()
 
     def crash(self, user: User, moment: str, request_id: str = "") -> int:
-        """Upload a file while the gateway kills itself at this moment, then start it again. Return its exit code."""
+        """Upload a file while the gateway kills itself at `moment`, then restart it. Return its exit code."""
         self.orders.write_text(moment)
         with refused("UNAVAILABLE"):
             self.send(user, request_id)
         exit_code = self.cluster.gateway.wait()
         self.orders.unlink()
-        # The old connection would wait before it reconnects, and all connections of this process would wait with it.
+        # The old channel would back off before reconnecting, which would delay every other connection in this process
+        # too.
         self.cluster.channel.close()
         self.cluster._channel = None
         self.cluster.gateway.start()
@@ -117,7 +121,7 @@ class Crashes:
         return user.upload("film.mp4", NEW, request_id=request_id)
 
     def settle(self) -> None:
-        """End the leases of the killed gateway and its uploads, and wait until all that they left is deleted."""
+        """Expire the leases of the killed gateway and its uploads, and wait until their leftovers are deleted."""
         end_leases(self.cluster)
         execute(self.cluster, "UPDATE upload SET lease_until_at = 1 WHERE state = 'open'")
         self.cluster.wait(lambda: self.reserved() == 0, what="dead uploads to be abandoned")

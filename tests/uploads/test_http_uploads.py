@@ -1,4 +1,4 @@
-"""Upload files over HTTP: small ones with one request, large ones by tus, also after lost connections and crashes."""
+"""Tests for HTTP uploads: small files in one request and large files via tus, including disconnects and crashes."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def browser(user: User) -> Browser:
 
 
 class Upload:
-    """An upload by tus."""
+    """A tus upload."""
 
     def __init__(self, browser: Browser, data: bytes, name: str = "a.bin", **about: object) -> None:
         self.browser = browser
@@ -69,11 +69,11 @@ class Upload:
         return int(answer.headers["Upload-Offset"])
 
     def send(self, offset: int, end: int | None = None, data: Iterable[bytes] | None = None) -> requests.Response:
-        """Send a part of the data. `data`: other bytes to send, in pieces of any size."""
+        """Send part of the file. Pass `data` to send different bytes, in pieces of any size."""
         return self.call("PATCH", data=data or self.data[offset:end], **{"Upload-Offset": str(offset)})
 
     def finish(self) -> requests.Response:
-        """Send what the gateway does not have yet, and check that the file arrives."""
+        """Send whatever the gateway doesn't have yet, and check that the file arrived intact."""
         answer = self.send(self.offset())
         assert (answer.status_code, answer.headers["Upload-Offset"]) == (204, str(len(self.data))), answer.text
         assert answer.headers["Cloudgrpc-Checksum"] == digest(self.data)
@@ -87,7 +87,7 @@ class Upload:
         return answer
 
 
-# One request
+# Single-request uploads
 
 
 def test_a_small_file_is_stored_with_its_kind(user: User, browser: Browser) -> None:
@@ -120,7 +120,7 @@ def test_what_cannot_be_stored_is_refused(calm: Cluster, user: User, browser: Br
     folder, reader = user.mkdir("folder"), someone(calm)
     user.share(folder, reader.email)
     with nothing_kept(user):
-        assert refusal(iter([b"1"])) == (400, "invalid_field")  # without a length
+        assert refusal(iter([b"1"])) == (400, "invalid_field")  # no Content-Length
         assert refusal(bytes(8 * MIB + 1)) == (413, "body_too_large")
         assert refusal(name="a/b") == (400, "invalid_field")
         assert refusal(name="folder") == (409, "name_taken")
@@ -302,7 +302,7 @@ def test_an_upload_continues_after_signing_in_again(user: User, browser: Browser
     upload = Upload(browser, content(3 * CHUNK))
     upload.send(0, CHUNK)
     browser.post("/api/AuthService/Logout", json={})
-    browser.sign_in(user)  # with the session that has ended
+    browser.sign_in(user)  # reuses the signed-out session
     answer = upload.send(CHUNK)
     assert (answer.status_code, answer.json()["error"]) == (401, "session_ended")
     browser.sign_in(user.cluster.login(user.email))
@@ -323,7 +323,7 @@ def test_a_file_that_changed_meanwhile_is_replaced_only_on_demand(browser: Brows
 
 
 def sending(upload: Upload, count: int) -> socket.socket:
-    """Announce the whole file, send only its first bytes, and return the open connection."""
+    """Declare the full file size, send only the first `count` bytes, and return the open connection."""
     line = upload.browser.connect(
         f"PATCH {upload.path} HTTP/1.1\r\nTus-Resumable: 1.0.0\r\nContent-Type: {CONTENT}\r\n"
         f"Upload-Offset: 0\r\nContent-Length: {len(upload.data)}"
@@ -337,7 +337,7 @@ def test_whole_chunks_survive_a_cut_connection(calm: Cluster, browser: Browser, 
     upload, kept = Upload(browser, content(3 * CHUNK)), cut // CHUNK * CHUNK
     with sending(upload, cut):
         calm.wait(lambda: upload.offset() == kept)
-    calm.wait(lambda: upload.send(kept).ok)  # refused until the gateway has noticed the cut
+    calm.wait(lambda: upload.send(kept).ok)  # rejected until the gateway notices the disconnect
     upload.finish()
 
 
@@ -348,7 +348,7 @@ def test_a_second_sender_is_refused_until_the_first_one_is_silent(movable: Clust
         movable.wait(lambda: upload.offset() == CHUNK)
 
         answer = upload.send(CHUNK, 2 * CHUNK)
-        # Unless a busy machine has let the limit pass by itself.
+        # On a busy machine, the idle timeout may have passed already.
         if time.monotonic() - began < SILENCE_S:
             assert (answer.status_code, answer.json()["error"]) == (409, "upload_in_use")
         movable.wait(lambda: answer.ok or movable.advance(SILENCE_S) or upload.send(CHUNK, 2 * CHUNK).ok)

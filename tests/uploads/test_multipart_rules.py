@@ -1,4 +1,4 @@
-"""Test how parts of any size and order become the chunks of a file."""
+"""Tests for assembling parts of any size, sent in any order, into a file's chunks."""
 
 from __future__ import annotations
 
@@ -14,11 +14,14 @@ from cloudgrpc.core.transfers.multipart import Arranged, Part, arrange, guess_st
 pytestmark = pytest.mark.quick
 
 UNIT = CHUNK_BYTES // 4
-Units = list[tuple[int, int]]  # a content: the try that sent each unit, and its place in that try
+Units = list[tuple[int, int]]  # for each unit: the attempt that sent it, and its index in that attempt
 
 
 def send(tries: list[tuple[int, int]]) -> tuple[list[Arranged], dict[int, tuple[int, Units]], Units]:
-    """Send parts by number and units. Return the file's chunks, what each slot holds, and the content."""
+    """Send parts given as (part number, size in units).
+
+    Return the file's chunks, the contents of each slot, and the file's content.
+    """
     parts, slots, contents = dict[int, Part](), dict[int, tuple[int, Units]](), dict[int, Units]()
     for count, (number, units) in enumerate(tries):
         start = guess_start(number, units * UNIT, parts.values())

@@ -1,4 +1,4 @@
-"""An upload goes on after a crash of the gateway, with the production defaults."""
+"""Scenario with production defaults: an upload resumes after the gateway crashes."""
 
 import pytest
 

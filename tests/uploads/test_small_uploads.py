@@ -1,4 +1,4 @@
-"""Test uploads of many small files in one message. Each is stored or refused as in an upload of its own."""
+"""Tests for batch uploads of small files. Each file is stored or rejected just as if it were uploaded alone."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ def test_files_go_into_folders_shared_for_writing_and_count_for_their_owner(anna
     assert anna.cluster.used_bytes(anna.email) == (5, 0)
 
 
-# Nodes that fail
+# Node failures
 
 
 def test_a_node_that_dies_or_hangs_is_replaced(make_cluster: Callable[..., Cluster]) -> None:
@@ -205,7 +205,7 @@ def test_with_too_few_nodes_every_file_says_so_and_nothing_is_kept(make_cluster:
     with nothing_kept(user):
         outcomes = user.upload_small(*(small_file(f"{number}", b"x") for number in range(5)), small_file("empty", b""))
         assert {(one.error_code, one.status) for one in outcomes[:5]} == {("quorum_missed", "UNAVAILABLE")}
-        user.delete(outcomes[5].file_id, permanent=True)  # an empty file has no chunk, so it was stored without a node
+        user.delete(outcomes[5].file_id, permanent=True)  # an empty file has no chunks, so it didn't need a node
         cluster.change("DELETE FROM version WHERE size_bytes = 0")
         cluster.change("DELETE FROM entry WHERE purged_at IS NOT NULL")
     assert cluster.rows("SELECT * FROM upload WHERE state = 'open'") == []
@@ -223,7 +223,7 @@ def test_when_nodes_become_full_what_fits_is_stored(make_cluster: Callable[..., 
 
 
 def test_one_account_has_only_so_many_batches_waiting(make_cluster: Callable[..., Cluster]) -> None:
-    """The gateway limits waiting batches, because their content is already in memory."""
+    """The gateway limits pending batches because their content is already in memory."""
     cluster = make_cluster(nodes=2, **CALM)
     user, other = someone(cluster), someone(cluster)
     cluster.pause("node1", "node2")

@@ -1,4 +1,7 @@
-"""Many small uploads in one transaction: each succeeds or fails alone, and together they stay within the quota."""
+"""Tests for batches of small uploads in one transaction.
+
+Each upload succeeds or fails independently, and the batch as a whole stays within the quota.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ def alice(database: Meta) -> Caller:
 
 
 def wanted(person: Caller, name: str, *, parent_id: str = "", request_id: str = "", **more: Any) -> PlannedUpload:
-    """Plan the upload of a file of one chunk."""
+    """Plan the upload of a single-chunk file."""
     request = UploadRequest(person, parent_id, name, SIZE, MIME, request_id, **more)
     return PlannedUpload(new_id(), request, [Planned(0, new_id())])
 

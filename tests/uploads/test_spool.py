@@ -1,4 +1,4 @@
-"""Bytes that wait on the gateway's disk never fill it, and seldom change threads."""
+"""Tests that data spooled to the gateway's disk never fills it, and needs few thread switches."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_a_chunk_that_outgrows_the_memory_takes_one_call_to_the_disk_and_one_bac
     async def receive() -> list[memoryview]:
         asyncio.get_running_loop().set_default_executor(threads)
         budget = Budget(memory_bytes=0)
-        # The memory refuses only the last piece.
+        # Leave enough memory for everything except the last piece.
         await budget.arriving.take(budget.arriving.capacity - len(content) + 1, "others")
         chunk = ArrivingChunk(
             budget, len(content), "alice", device=None, is_lagging=lambda: False, folder=tmp_path, spool_wait_s=60

@@ -1,6 +1,6 @@
-"""The content of an upload session is verified as a whole.
+"""Tests that an upload session's content is verified as a whole.
 
-Chunks are read back from nodes only if their digest is unknown.
+Chunks are only read back from the nodes if their digest is unknown.
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ def test_two_streams_of_one_upload_bring_their_chunks_at_once(gateway: Gateway, 
 
 
 def test_a_chunk_that_was_sent_again_is_what_is_verified(gateway: Gateway, alice: Caller) -> None:
-    """The gateway knows only the digest of the older chunk."""
+    """The gateway only knows the digest of the chunk that was replaced."""
 
     async def work() -> None:
         session = await begin(gateway, alice)

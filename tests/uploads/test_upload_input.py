@@ -1,4 +1,4 @@
-"""Test uploads that must be refused and leave nothing behind, such as invalid names, sizes or too little quota."""
+"""Tests that uploads with invalid names, wrong sizes or too little quota are rejected and leave nothing behind."""
 
 from __future__ import annotations
 
@@ -141,7 +141,7 @@ def test_uploads_at_the_same_time_never_pass_the_quota(anna: User) -> None:
 
 @pytest.fixture(scope="module")
 def film(zoe: User) -> Iterator[Unfinished]:
-    """An unfinished upload for requests that must all fail. Several tests share it, because nothing in it changes."""
+    """An unfinished upload for requests that must fail. Tests can share it because it never changes."""
     upload = Unfinished(zoe, "film", content(2 * CHUNK + 5))
     yield upload
     upload.cancel()

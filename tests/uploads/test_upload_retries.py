@@ -1,4 +1,4 @@
-"""Test repeated and concurrent uploads: a retry gets the first reply, and quota is charged once."""
+"""Tests for retried and concurrent uploads: a retry gets the original response, and the quota is charged once."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_an_upload_that_failed_leaves_its_request_id_free(user: User) -> None:
 
 
 def test_when_the_reply_was_lost_on_its_way_the_retry_gets_it(anna: User) -> None:
-    sent = content(10_000)  # so small that it can be sent without acknowledgements, which are dropped as well
+    sent = content(10_000)  # small enough to send without acknowledgements, which get dropped too
     with wire_to(anna.cluster) as line:
 
         def messages() -> Iterator[pb.UploadFileRequest]:

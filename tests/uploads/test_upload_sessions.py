@@ -1,4 +1,4 @@
-"""Test resumable uploads: chunks that arrived are kept, and the finished file is verified as a whole."""
+"""Tests for resumable uploads: received chunks are kept, and the finished file is verified as a whole."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def test_chunks_may_come_in_any_order_and_make_one_file(anna: User) -> None:
 
 
 def test_an_upload_broken_off_at_any_message_keeps_its_whole_chunks_and_goes_on(user: User) -> None:
-    """Alternate between an upload that is cancelled and one whose connection breaks."""
+    """Alternate between cancelling the call and dropping the connection."""
     count_of_all = len(list(Unfinished(user, "film", FILM).messages(0, 2)))
     for count in range(count_of_all + 1):
         upload = Unfinished(user, f"film{count}", FILM)
@@ -119,7 +119,7 @@ def test_an_empty_file_has_nothing_to_be_sent(user: User) -> None:
 
 @pytest.fixture(scope="module")
 def mortal(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    """Start a cluster whose gateway the tests may kill."""
+    """A cluster whose gateway the tests are allowed to kill."""
     settings = {**CALM, "upkeep_round_s": 0.3}  # so that uploads expire during the tests
     return make_shared_cluster(nodes=2, capacity_gb=20, **settings)
 
@@ -182,7 +182,7 @@ def test_an_upload_that_nothing_comes_of_ends_by_itself(mortal: Cluster) -> None
 
 
 def fresh_channel(cluster: Cluster) -> None:
-    """Open a new connection, because the old one would wait before it connects to the restarted gateway."""
+    """Force a new connection, because the old one would back off before reconnecting after a restart."""
     cluster.channel.close()
     cluster._channel = None
 
@@ -197,7 +197,7 @@ def test_more_or_less_than_the_chunks_announced_is_refused_and_whole_chunks_stay
     assert upload.stored() == stored
 
 
-# Ending
+# Cancelling and finishing
 
 
 def test_a_cancelled_upload_frees_its_space(user: User) -> None:

@@ -1,4 +1,4 @@
-"""Upload sessions, which may take several streams: what is stored, who may continue, and how they end."""
+"""Tests for upload sessions, which can span several streams: stored chunks, access, finishing and cancelling."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def begin(database: Meta, person: Caller, name: str = "film", size: int = SIZE, 
 
 
 def plan(database: Meta, upload_id: str, *positions: int) -> list[Planned]:
-    """Record the ids of chunks at these positions, as a stream does before it sends them."""
+    """Record chunk ids for the given positions, as a stream does before it sends the chunks."""
     planned = [Planned(position, new_id()) for position in positions]
     database.run(uploads.receive, upload_id, [], planned, HOUR)
     return planned
@@ -67,7 +67,7 @@ def stored(planned: Planned, size: int = SIZE, on: tuple[str, ...] = ("pool",)) 
 
 
 def send(database: Meta, upload_id: str, *positions: int, size: int = SIZE, on: tuple[str, ...] = ("pool",)) -> None:
-    """Store chunks at these positions on these nodes."""
+    """Store chunks at the given positions, on the nodes listed in `on`."""
     receipts = [stored(one, size, on) for one in plan(database, upload_id, *positions)]
     database.run(uploads.receive, upload_id, receipts, [], HOUR)
 
@@ -137,7 +137,7 @@ def test_what_is_only_planned_or_on_too_few_nodes_is_not_stored(database: Meta, 
 
 
 def test_a_copy_that_was_lost_is_no_longer_stored(database: Meta, alice: Caller) -> None:
-    """One node reports that the chunk is missing, and the other returns with a new folder."""
+    """One node reports that the chunk is missing, and the other comes back with a new storage folder."""
     for node in ("node1", "node2"):
         database.add_node(node)
     upload_id = begin(database, alice)
@@ -200,7 +200,7 @@ def open_upload(database: Meta, name: str) -> str:
     return database.run(lambda: Upload.get(Upload.name == name).upload_id)
 
 
-# The client's request id
+# Request ids
 
 
 def test_the_request_id_of_an_unfinished_upload_leads_to_it(database: Meta, alice: Caller) -> None:
@@ -260,7 +260,7 @@ def test_uploads_begun_at_once_with_one_request_id_are_one(database: Meta, alice
     assert database.used(alice.account_id) == (0, SIZE) == database.counted(alice.account_id)
 
 
-# Chunks that are sent again
+# Resent chunks
 
 
 def test_a_chunk_that_is_sent_again_takes_the_place_of_the_older_one(database: Meta, alice: Caller) -> None:
@@ -361,7 +361,7 @@ def test_what_is_not_whole_cannot_be_finished(
 
 
 def check(person: Caller, upload_id: str) -> functools.partial[Session]:
-    """Return the call that checks an upload before its content is verified."""
+    """Return a callable for the check that runs before an upload's content is verified."""
     return functools.partial(sessions.check_finishable, person, upload_id, 1)
 
 
@@ -516,12 +516,12 @@ def test_an_upload_whose_time_ran_out_can_only_be_ended(database: Meta, alice: C
     assert database.used(alice.account_id) == (0, 0)
 
 
-# Access by others
+# Access by other users
 
 
 @pytest.mark.parametrize("upload_id", NOT_IDS)
 def test_what_is_no_upload_is_missing(database: Meta, alice: Caller, upload_id: str) -> None:
-    told = upload_id.replace("\0", "?")  # the services refuse NUL characters earlier
+    told = upload_id.replace("\0", "?")  # the service layer rejects NUL characters before this point
     for way in (check(alice, told), cancelling(alice, told), finishing(database, alice, told)):
         with pytest.raises(Missing):
             database.run(way)

@@ -1,4 +1,4 @@
-"""Uploads by one stream: the quota is exact, a repeated request gets the first answer, and no upload is half done."""
+"""Tests for single-stream uploads: quotas are exact, a retry gets the original response, and uploads are atomic."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def make_folder(database: Meta, person: Caller, name: str) -> str:
     return database.run(changes.make_folder, person, "", name, LIMITS).folder_id
 
 
-# From begin to commit or abandon
+# Beginning, committing and aborting
 
 
 def test_an_upload_becomes_a_file_with_its_chunks_in_order(database: Meta, alice: Caller) -> None:
@@ -147,7 +147,7 @@ def test_a_chunk_counts_for_its_own_upload_only(database: Meta, alice: Caller) -
     assert database.run(Receipt.select().count) == 0
 
 
-# The lease
+# Leases
 
 
 def test_an_upload_whose_lease_ran_out_can_neither_receive_nor_commit(database: Meta, alice: Caller) -> None:
@@ -200,7 +200,7 @@ def test_records_of_ended_uploads_go_after_a_while_and_open_ones_stay(database: 
     assert database.run(lambda: [upload.upload_id for upload in Upload.select()]) == [still_open]
 
 
-# A commit of an incomplete upload is refused
+# Committing an incomplete upload
 
 
 @pytest.mark.parametrize(
@@ -210,7 +210,7 @@ def test_records_of_ended_uploads_go_after_a_while_and_open_ones_stay(database: 
         ([(0, 10, 1), (1, 10, 1)], [], 10, 1),  # too many bytes
         ([(0, 10, 1), (2, 10, 1)], [], 20, 1),  # a chunk is missing in the middle
         ([(1, 20, 1)], [], 20, 1),  # the first chunk is missing
-        ([(0, 10, 2), (1, 10, 1)], [], 20, 2),  # the second chunk is on one node too few
+        ([(0, 10, 2), (1, 10, 1)], [], 20, 2),  # the second chunk is one node short of the quorum
         ([(0, 20, 1)], [1], 20, 1),  # another chunk is planned, but not stored
         ([], [0], 0, 1),
         ([], [], 1, 1),
@@ -300,7 +300,7 @@ def test_the_old_version_stays_and_counts_if_the_new_one_fits_beside_it(database
     assert database.used(alice.account_id) == (1000, 0)
 
 
-# The client's request id
+# Request ids
 
 
 def test_a_retry_gets_the_first_answer_and_is_charged_once(database: Meta, alice: Caller) -> None:
@@ -327,7 +327,7 @@ def test_a_retry_gets_its_answer_also_when_the_quota_is_used_up_or_the_file_was_
 def test_a_retry_takes_the_place_of_an_unfinished_try(database: Meta, alice: Caller) -> None:
     first = database.begin(alice, "a", 900, request_id="r")
     sent = database.send(first, 0, 900)
-    second = database.begin(alice, "a", 900, request_id="r")  # fits, since the first try released its bytes
+    second = database.begin(alice, "a", 900, request_id="r")  # fits, because the first attempt is released
     assert database.used(alice.account_id) == (0, 900)
     with pytest.raises(UploadEnded):
         database.commit(first)
@@ -340,7 +340,7 @@ def test_a_retry_takes_the_place_of_an_unfinished_try(database: Meta, alice: Cal
 
 def test_retries_that_come_at_once_leave_one_upload(database: Meta, alice: Caller) -> None:
     answers = database.race([begin(alice, "a", 400, request_id="r") for _ in range(3)])
-    assert [type(answer) for answer in answers] == [Opened] * 3  # each one replaces the one before
+    assert [type(answer) for answer in answers] == [Opened] * 3  # each retry replaces the previous one
     assert database.used(alice.account_id) == (0, 400) == database.counted(alice.account_id)
     assert database.run(Upload.select().where(Upload.state == "open").count) == 1
 
@@ -481,7 +481,7 @@ def test_an_upload_to_a_file_is_its_next_content_whatever_the_name(database: Met
     assert database.read(files.find_file, alice, file_id).name == "a"
 
 
-# Races that only PostgreSQL can have. SQLite runs one transaction at a time, with the same outcome.
+# Races that can only happen on PostgreSQL. SQLite runs one transaction at a time, with the same outcome.
 
 
 def test_many_uploads_into_one_folder_at_once_never_lock_each_other_out(
@@ -497,7 +497,7 @@ def test_many_uploads_into_one_folder_at_once_never_lock_each_other_out(
     answers = database.race(works)
     assert all(isinstance(answer, Opened | Answer) for answer in answers)
     assert database.used(alice.account_id) == (80, 8) == database.counted(alice.account_id)
-    assert deadlocks() == before  # the server detects a deadlock only after a second
+    assert deadlocks() == before  # PostgreSQL takes a second to detect a deadlock
 
 
 def test_two_people_who_upload_into_each_others_drives_do_not_lock_each_other_out(
@@ -509,7 +509,7 @@ def test_two_people_who_upload_into_each_others_drives_do_not_lock_each_other_ou
 
     def commit(upload_id: str) -> Answer:
         uploads.lock_drive(upload_id)
-        with suppress(threading.BrokenBarrierError):  # in a second try
+        with suppress(threading.BrokenBarrierError):  # happens if the transaction is retried
             both_locked.wait(5)
         return committing.commit(upload_id, [], "d", 1, KEEP)
 

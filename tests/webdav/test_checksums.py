@@ -1,4 +1,4 @@
-"""Test the checksums that WebDAV reports, and those that senders state."""
+"""Tests for the checksums that WebDAV reports, and for checksums supplied by clients."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Use WebDAV with real clients, and with the requests that file managers send."""
+"""Tests WebDAV with real clients, and with the request sequences that file managers send."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_rclone_syncs_both_ways_with_times(dav: Dav, tmp_path: Path) -> None:
         os.utime(here / name, (THEN_S, THEN_S))
     options = ("--webdav-url", dav.address, "--webdav-vendor=owncloud", "--webdav-bearer-token", dav.key, "--retries=1")
     run(tmp_path, "rclone", "sync", here, ":webdav:copy", *options)
-    (here / "Case").write_bytes(b"CASE")  # only its time shows the change
+    (here / "Case").write_bytes(b"CASE")  # only the modification time reveals the change
     (here / "#1?").unlink()
     run(tmp_path, "rclone", "sync", here, ":webdav:copy", *options)
     run(tmp_path, "rclone", "sync", ":webdav:copy", back, *options)
@@ -118,7 +118,7 @@ def test_davfs2_mounts_the_drive(dav: Dav, tmp_path: Path) -> None:
 
 
 def test_finder_creates_an_empty_file_and_fills_it_without_a_length(dav: Dav) -> None:
-    """Follow the logs in github.com/pydio/pydio-core/issues/581 and github.com/owncloud/core/issues/24753."""
+    """Based on the logs in github.com/pydio/pydio-core/issues/581 and github.com/owncloud/core/issues/24753."""
     assert "2" in dav("OPTIONS", "/", 200).headers["DAV"]
     for name in NAMES:
         path, data = f"/{name}", name.encode()
@@ -134,11 +134,11 @@ def test_finder_creates_an_empty_file_and_fills_it_without_a_length(dav: Dav) ->
 
 
 def test_explorer_sets_the_time_of_a_copied_file(dav: Dav) -> None:
-    """Follow the logs in github.com/mar10/wsgidav/issues/112 and github.com/nextcloud/server/pull/2986."""
+    """Based on the logs in github.com/mar10/wsgidav/issues/112 and github.com/nextcloud/server/pull/2986."""
     assert requests.options(dav.origin, timeout=60).headers["MS-Author-Via"] == "DAV"
     values = {"CreationTime": THEN, "LastAccessTime": THEN, "LastModifiedTime": THEN, "FileAttributes": "00000020"}
     xml = "".join(f'<Win32{n} xmlns="urn:schemas-microsoft-com:">{value}</Win32{n}>' for n, value in values.items())
-    for path in (f"/{name}" for name in NAMES[:7]):  # Windows forbids most of the others
+    for path in (f"/{name}" for name in NAMES[:7]):  # Windows doesn't allow most of the other names
         dav("PROPFIND", path, 404, Depth="0")
         dav("PUT", path, 201)
         token = dav.lock(path, Timeout="Second-3600")
@@ -153,7 +153,7 @@ def test_explorer_sets_the_time_of_a_copied_file(dav: Dav) -> None:
 
 
 def test_gnome_files_finds_the_root_without_a_slash_and_stops_above_it(dav: Dav) -> None:
-    """Follow github.com/felixrupp/user_cas/issues/94 and github.com/cryptomator/webdav-nio-adapter/issues/11."""
+    """Based on github.com/felixrupp/user_cas/issues/94 and github.com/cryptomator/webdav-nio-adapter/issues/11."""
     assert requests.options(dav.address, timeout=60).headers["WWW-Authenticate"].startswith("Basic ")
     dav("OPTIONS", "", 200)
     assert "<d:collection/>" in dav("PROPFIND", "", 207, Depth="0").text

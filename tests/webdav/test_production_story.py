@@ -1,4 +1,4 @@
-"""A file manager edits a document, with the production defaults."""
+"""Scenario with production defaults: a file manager edits a document."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Run the recipes of docs/using/rclone.md as they are written."""
+"""Runs the recipes in docs/using/rclone.md exactly as written."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def dav(calm: Cluster) -> Dav:
 
 @pytest.fixture
 def variables(dav: Dav, tmp_path: Path) -> dict[str, str]:
-    """The environment of a person who has connected rclone."""
+    """The environment variables of a user who has connected rclone."""
     path = f"{Path(installed(NEWER_RCLONE)).parent}:{os.defpath}"
     given = {"PATH": path, "HOME": str(tmp_path), "DRIVE": dav.origin, "CLOUDGRPC_KEY": dav.key}
     (tmp_path / "Documents").mkdir()
@@ -49,7 +49,7 @@ def variables(dav: Dav, tmp_path: Path) -> dict[str, str]:
 
 
 def s3_client(port: int, secret: str) -> BaseClient:
-    """Name the endpoint, the region and the credentials, so that boto3 looks for none of them elsewhere."""
+    """Create an S3 client with an explicit endpoint, region and credentials, so boto3 doesn't look them up."""
     config = Config(proxies={}, s3={"addressing_style": "path"}, defaults_mode="legacy")
     account = boto3.Session("drive", secret, region_name="us-east-1")
     return account.client("s3", endpoint_url=f"http://{HOST}:{port}", config=config)
@@ -63,10 +63,10 @@ def is_listening(port: int) -> bool:
 def test_an_s3_client_stores_its_objects_as_files_of_the_drive(
     dav: Dav, variables: dict[str, str], tmp_path: Path
 ) -> None:
-    port, large = free_port(), content(9 << 20)  # boto3 sends more than 8 MiB in parts
+    port, large = free_port(), content(9 << 20)  # boto3 uses multipart uploads above 8 MiB
     (tmp_path / "large").write_bytes(large)
     given = variables | {"S3_SECRET": SECRET, "S3_PORT": str(port)}
-    with subprocess.Popen(["bash", "-euc", SERVE_S3], env=given) as server:  # bash becomes its last command
+    with subprocess.Popen(["bash", "-euc", SERVE_S3], env=given) as server:  # bash execs its last command
         try:
             wait_until(lambda: is_listening(port) or server.poll() is not None)
             s3 = s3_client(port, SECRET)

@@ -1,4 +1,7 @@
-"""Small files that a WebDAV client moves one by one share calls to nodes, and none waits long for the others."""
+"""Tests that small files transferred one at a time over WebDAV are batched into shared node requests.
+
+No file has to wait long for the others.
+"""
 
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -29,7 +32,7 @@ def metrics_ports():
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory, metrics_ports):
     settings = {**CALM, "cluster_replication_factor": 1, "cluster_write_quorum": 1, "web_port": free_port()}
-    settings["cluster_node_timeout_s"] = 3600  # a read that waits for a frozen node hangs
+    settings["cluster_node_timeout_s"] = 3600  # so a read that waits for a frozen node will hang
     with closing(Cluster(tmp_path_factory.mktemp("one-copy"), nodes=0, **settings)) as cluster:
         cluster.start()
         for node_id, port in metrics_ports.items():
@@ -61,7 +64,7 @@ def test_the_thumbnail_and_the_preview_of_a_photo_share_a_call(cluster, metrics_
     for number in range(photo_count):
         file_id = user.upload(f"{number}.jpg", jpeg()).file_id
         assert Browser(user).get(f"/previews/{file_id}").status_code == 200
-    # A photo takes two calls instead of three.
+    # Each photo needs two requests instead of three.
     assert 2 * photo_count <= calls(metrics_ports, "Store") - stores < 3 * photo_count
 
 

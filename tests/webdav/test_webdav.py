@@ -1,4 +1,4 @@
-"""What WebDAV does with a drive: keys, shares, versions, the trash, locks, and requests that must change nothing."""
+"""Tests for WebDAV: access keys, shares, versions, the trash, locks, and requests that must change nothing."""
 
 from __future__ import annotations
 
@@ -222,7 +222,7 @@ def test_a_broken_upload_of_unknown_length_keeps_the_old_content(dav: Dav) -> No
     with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
         assert status_on(line) == 100
         line.sendall(b"4\r\nhalf\r\n")
-    for name in "bc":  # these take longer than storing the half would
+    for name in "bc":  # these take longer than storing the partial upload would
         dav("PUT", f"/{name}", 201, iter([b"whole"]))
     assert dav.read("/a") == b"old"
 

@@ -1,4 +1,4 @@
-"""Use the shell, `pay`, `admin`, the library and fsspec with Python for Windows, against a cluster on this machine."""
+"""Tests the shell, `pay`, `admin`, the library and fsspec on Python for Windows, against a local cluster."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.release
 
-LARGE_BYTES = 40 << 20  # goes directly to the nodes
+LARGE_BYTES = 40 << 20  # large enough to go directly to the nodes
 UNFIT = ["..\\out.txt", "C:out.txt", "\\out.txt", "a:b.txt", "why?.txt", "CON", "nul.txt", "fine.txt.", "fine.txt "]
 FIT = {"fine.txt": b"fine.txt", "Été.txt": "Été.txt".encode(), "Docs/x": b"Docs/x"}
 TWINS = ["été.txt", "docs/x"]
@@ -55,14 +55,14 @@ def anna(wine: Wine, shop: Cluster, tmp_path: Path) -> WindowsUser:
 
 @pytest.fixture
 def drive(anna: WindowsUser) -> Iterator[Drive]:
-    """The same drive, seen from this system."""
+    """The Windows user's drive, accessed from the host system."""
     with Drive(anna.user.cluster.address, key=anna.user.add_key().key) as drive:
         yield drive
 
 
 @pytest.fixture
 def odd(drive: Drive) -> list[str]:
-    """Fill /odd with files that contain their own paths, and return those."""
+    """Fill /odd with files that each contain their own relative path, and return those paths."""
     names = [*FIT, *TWINS, *UNFIT, "in:ner/x"]
     for name in names:
         drive.write_bytes(f"/odd/{name}", name.encode())
@@ -348,7 +348,7 @@ def test_servers_say_which_systems_they_need(anna: WindowsUser, words: str) -> N
 def test_run_py_sets_up_and_starts_the_program(anna: WindowsUser, tmp_path: Path) -> None:
     for name in ("cloudgrpc", "scripts", "proto"):
         shutil.copytree(ROOT / name, tmp_path / "clone" / name, ignore=shutil.ignore_patterns("__pycache__", "web"))
-    # Installing the packages takes minutes under Wine, so they come by PYTHONPATH.
+    # Installing the packages takes minutes under Wine, so provide them through PYTHONPATH instead.
     (tmp_path / "clone" / "scripts" / "locks" / "run.txt").write_text("")
     anna.environment["PYTHONPATH"] = windows_path(PACKAGES)
     del anna.environment["PYTHONSAFEPATH"]

@@ -1,1 +1,1 @@
-"""`cloudgrpc completion`: print scripts that complete the program's command line in bash, zsh and fish."""
+"""`cloudgrpc completion`: print shell completion scripts for bash, zsh and fish."""

@@ -1,4 +1,4 @@
-"""Create the completion script for bash. It also works with bash 3.2, which macOS has, and needs no other package."""
+"""Generate the bash completion script. It has no dependencies, and works with the bash 3.2 shipped in macOS."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from cloudgrpc.about.completion.script_text import encode_values, is_flag, path_
 if TYPE_CHECKING:
     from cloudgrpc.about.command_tree import Word
 
-# The script splits the command line itself, because bash also splits words at = and :, as in --gateway=host:50051. For
-# file names, "-o default" lets bash complete them, because bash knows how to quote them. `compopt` turns that off where
-# no file is expected. bash 3.2 has no `compopt`.
+# The script splits the command line itself, because bash also splits words at = and :, as in --gateway=host:50051. "-o
+# default" leaves file name completion to bash, which knows how to quote them. `compopt` turns that off where no file is
+# expected, but isn't available in bash 3.2.
 SCRIPT = Template(
     r"""# Completes cloudgrpc $version in bash; made by: cloudgrpc completion bash
 
@@ -96,7 +96,7 @@ def _line(pattern: str, does: str) -> str:
 
 
 def _tables(word: Word) -> str:
-    """Return the shell assignments that tell the script what may follow a subcommand. Empty variables are left out."""
+    """Return the shell assignments that say what can follow a subcommand, omitting empty variables."""
     flag_names: list[str] = []
     valued_names: list[str] = []
     for option in word.options:

@@ -1,4 +1,4 @@
-"""Create the completion script for fish 3.0 or newer."""
+"""Generate the completion script for fish 3.0 or later."""
 
 from __future__ import annotations
 
@@ -120,10 +120,10 @@ def script(root: Word) -> str:
 
 
 def _tables(word: Word) -> Iterator[str]:
-    """Yield the `case` of the fish script that sets what may follow a subcommand. Empty variables are left out.
+    """Yield the fish `case` block that sets what can follow a subcommand, omitting empty variables.
 
-    `flags` are the options that need no value, and `valued` the others. `many` means that the last argument can be
-    repeated, and `arguments` says what to offer for each position.
+    `flags` lists the options that don't need a value, and `valued` lists the rest. `many` means that the last argument
+    can be repeated, and `arguments` says what to offer at each position.
     """
     yield f"{STEP * 2}case {_quoted(path_of(word))}"
     tables = {

@@ -1,6 +1,6 @@
 """`cloudgrpc completion SHELL`: print the completion script for a shell.
 
-The script contains all subcommands and options. Starting the program at every Tab would take half a second.
+The script embeds all subcommands and options, because starting the program on every Tab press would take half a second.
 """
 
 from __future__ import annotations

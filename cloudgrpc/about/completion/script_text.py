@@ -1,4 +1,4 @@
-"""Convert the command tree to the tables that the completion scripts for bash and fish contain."""
+"""Convert the command tree to the tables embedded in the bash and fish completion scripts."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def path_of(word: Word) -> str:
-    """Return the path of a subcommand as the scripts write it: with a space before each word."""
+    """Return a subcommand's path in the scripts' format, with a space before each word."""
     return "".join(f" {each}" for each in word.path)
 
 
@@ -23,17 +23,17 @@ def is_flag(option: Option) -> bool:
 
 
 def encode_values(values: Values) -> str:
-    """Return the possible values as the scripts store them.
+    """Encode the possible values in the scripts' format.
 
-    This is the word `choice` with the values, or else FILE, FOLDER or NOTHING.
+    The result is either the word `choice` followed by the values, or FILE, FOLDER or NOTHING.
     """
     return " ".join(["choice", *values.choices]) if values.choices else values.kind
 
 
 def values_by_key(root: Word) -> Iterator[tuple[str, list[str]]]:
-    """Yield each set of possible values, with the options that accept it, each as "PATH OPTION".
+    """Yield each set of possible values with the options that accept it, formatted as "PATH OPTION".
 
-    Options whose values cannot be completed are omitted.
+    Options whose values can't be completed are omitted.
     """
     found: dict[str, list[str]] = {}
     for word in root.all():
@@ -47,5 +47,5 @@ def values_by_key(root: Word) -> Iterator[tuple[str, list[str]]]:
 
 def in_one_line(text: str, letters: int = 72) -> str:
     line = " ".join(text.split())
-    # Use "..." because a shell in the C locale would cut the character "…" into bytes.
+    # Use three dots, because a shell in the C locale would split the Unicode ellipsis into bytes.
     return line if len(line) <= letters else f"{line[: letters - 3].rstrip()}..."

@@ -1,4 +1,4 @@
-"""Create the completion script for zsh. It has a function for each subcommand, which calls zsh's _arguments."""
+"""Generate the zsh completion script. It has one function per subcommand, which calls zsh's _arguments."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from cloudgrpc.about.command_tree import Argument, Option, Values, Word
 
 ACTIONS = {FILE: "_files", FOLDER: "_files -/"}
-# compinit loads the script from a file in fpath and calls it at once, so it must complete. With `source` and `eval`,
-# the script must only register its function.
+# compinit loads the script from a file in fpath and calls it immediately, so it must perform the completion. With
+# `source` or `eval`, the script must only register its function.
 END = """
 if [ "$funcstack[1]" = "_cloudgrpc" ]; then
     _cloudgrpc "$@"
@@ -36,8 +36,8 @@ def script(root: Word) -> str:
 def _function(word: Word) -> Iterator[str]:
     """Yield the lines of the zsh function that completes one subcommand.
 
-    `word.words` are the subcommands below it. If there are any, a second function lists them, and the rest of the line
-    goes to the function of the chosen one. Otherwise the function completes the positional arguments.
+    If it has subcommands of its own (`word.words`), a second function lists them, and the rest of the command line is
+    passed to the chosen subcommand's function. Otherwise, the function completes the positional arguments.
     """
     name = _name(word)
     yield f"{name}() {{"
@@ -67,7 +67,7 @@ def _function(word: Word) -> Iterator[str]:
 
 
 def _rest(word: Word) -> Iterator[str]:
-    """Yield the lines that call the function of the next subcommand. It sees the command line from its own name on."""
+    """Yield the lines that call the next subcommand's function, with the command line starting at its name."""
     yield "    if [[ $state == rest ]]; then"
     yield '        words=("$line[1]" "${words[@]}")'
     yield "        (( CURRENT += 1 ))"
@@ -81,9 +81,10 @@ def _rest(word: Word) -> Iterator[str]:
 
 
 def _option(option: Option) -> str:
-    """Return the description of an option for zsh's _arguments, with one part for each name of the option.
+    """Return an option's spec for zsh's _arguments, with one part for each of the option's names.
 
-    `*` means that the option can be repeated. Names in parentheses are no longer offered after one of them was used.
+    `*` means that the option can be repeated. Names in parentheses are no longer offered once any of them has been
+    used.
     """
     separator = "::" if option.may_lack else ":"
     value = f"{separator}{_plain(option.metavar)}:{_action(option.values)}" if option.metavar else ""
@@ -106,7 +107,7 @@ def _argument(argument: Argument, place: int) -> str:
 def _action(values: Values) -> str:
     """Return the zsh action that completes a value.
 
-    The action " " offers nothing, and only shows the value's meaning.
+    The action " " offers no completions, and only shows the value's description.
     """
     return f"({' '.join(values.choices)})" if values.choices else ACTIONS.get(values.kind, " ")
 

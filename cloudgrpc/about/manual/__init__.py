@@ -1,1 +1,1 @@
-"""`cloudgrpc man`: generate the manual page from the parsers and the settings, and show it."""
+"""`cloudgrpc man`: generate the man page from the parsers and settings, and show it."""

@@ -1,4 +1,4 @@
-"""Write the manual page: all subcommands with their options, the settings, exit codes, files and examples."""
+"""Generate the man page: all subcommands and their options, settings, exit codes, files and examples."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ cloudgrpc doctor
 
 
 def page(root: Word, made_on: date) -> str:
-    """Return the manual page in roff, the format of `man`. `made_on`: the date in the footer."""
+    """Return the man page as roff source. `made_on` is the date shown in the footer."""
     shared = _shared_options(root)
     roles = (line for word in root.words for line in _role(word, shared))
     lines = chain(
@@ -77,7 +77,7 @@ def page(root: Word, made_on: date) -> str:
 
 
 def _opening(root: Word, made_on: date) -> Iterator[str]:
-    """Yield the page's title line and its sections NAME, SYNOPSIS and DESCRIPTION, with a usage line for each role."""
+    """Yield the title line and the NAME, SYNOPSIS and DESCRIPTION sections, with a usage line for each role."""
     description = (root.parser.description or "").strip()
     yield f'.TH CLOUDGRPC 1 "{made_on.isoformat()}" "CloudGrpc {__version__}" "CloudGrpc"'
     yield from (".SH NAME", rf"cloudgrpc \- {plain(description.splitlines()[0].rstrip('.'))}")
@@ -99,9 +99,9 @@ def _shared_options(root: Word) -> list[Option]:
 
 
 def _role(word: Word, shared: list[Option]) -> Iterator[str]:
-    """Yield the section about a role, which is a first word such as `gateway` or `admin`, and about its subcommands.
+    """Yield the section for a role (a top-level command such as `gateway` or `admin`) and its subcommands.
 
-    `shared` are the options that every role has. The page lists them only once, so they are left out here.
+    `shared` contains the options common to all roles. The man page lists those only once, so they're omitted here.
     """
     yield title("SS", f"{PROG} {word.name}")
     yield _usage(word)
@@ -116,10 +116,10 @@ def _role(word: Word, shared: list[Option]) -> Iterator[str]:
 
 
 def _subcommand(word: Word, shared: list[Option]) -> Iterator[str]:
-    """Yield the section about a subcommand, and the sections about the subcommands below it.
+    """Yield the sections for a subcommand and all subcommands below it.
 
-    `shared` are the options that every role has, which the page lists only once. A word that merely groups further
-    subcommands gets no section of its own.
+    `shared` contains the options common to all roles, which the man page lists only once. A command that only groups
+    other subcommands doesn't get its own section.
     """
     if not word.words or word.arguments or any(option not in shared for option in word.options):
         yield from (".PP", _usage(word), ".RS 4")
@@ -132,7 +132,7 @@ def _subcommand(word: Word, shared: list[Option]) -> Iterator[str]:
 
 
 def _shell_commands(root: Word) -> Iterator[str]:
-    """Yield a section for each command of `cloudgrpc shell`, with its usage as it is typed at the shell's prompt."""
+    """Yield a section for each `cloudgrpc shell` command, with its usage as typed at the shell prompt."""
     (shell,) = (word for word in root.words if word.name == "shell")
     for command in shell.words:
         yield title("SS", command.name)
@@ -147,23 +147,23 @@ def _shell_commands(root: Word) -> Iterator[str]:
 
 def _about(word: Word) -> Iterator[str]:
     yield from prose(word.parser.description or sentence(word.meaning))
-    # Omit arguments without a help text, because the description explains them.
+    # Skip arguments that have no help text, because the description explains them.
     for argument in word.arguments:
         if argument.meaning:
             yield from entry(italic(argument.metavar), sentence(argument.meaning))
 
 
 def _epilog(word: Word) -> Iterator[str]:
-    """Yield the parser's text after the options, which mostly contains examples."""
+    """Yield the parser's epilog, which mostly contains examples."""
     text = word.parser.epilog or ""
     yield from prose(f"{text[:1].upper()}{text[1:]}") if text else ()
 
 
 def _usage(word: Word, from_word: int = 0) -> str:
-    """Return the usage line of a subcommand.
+    """Return a subcommand's usage line.
 
-    `from_word`: the first word of its path to show; 0 also shows "cloudgrpc". Users of the shell's prompt type commands
-    without `cloudgrpc shell`, so 1 omits these two words.
+    `from_word` is the index of the first path word to show, where 0 also shows "cloudgrpc". At the shell prompt,
+    commands are typed without `cloudgrpc shell`, so 1 omits both words.
     """
     path = word.path if from_word else (PROG, *word.path)
     parts = [bold(" ".join(path[from_word:]))]
@@ -190,7 +190,7 @@ def _options(options: Iterable[Option]) -> Iterator[str]:
 
 
 def _settings() -> Iterator[str]:
-    """Yield the section about the settings: each part of the file with its description, its keys and their defaults."""
+    """Yield the settings reference: each section of the file with its description, keys and defaults."""
     yield from prose(
         "The settings file is in TOML format. Its sections, keys and defaults are listed below. Run cloudgrpc config "
         "for a description of each one. Keys marked with * can be read from a file: add _file to the key name and set "
@@ -206,7 +206,7 @@ def _keys(kind: type[Any]) -> tuple[str, ...]:
 
 
 def _default(section: object, key: str) -> str:
-    """Return a setting's default as the manual shows it, mostly in TOML. The storage tiers appear only by their IDs."""
+    """Format a setting's default for the man page, mostly as TOML. Storage tiers are shown by ID only."""
     value = getattr(section, key)
     match value:
         case bool():

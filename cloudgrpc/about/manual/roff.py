@@ -1,4 +1,4 @@
-"""Format text as roff, the format of manual pages. groff and mandoc can display the result."""
+"""Format text as roff, the man page format. Both groff and mandoc can display the result."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-# roff would replace these characters by typographic ones, and commands copied from the manual page would fail.
+# roff would replace these characters with typographic ones, breaking commands copied from the man page.
 SIGNS = {"\\": r"\e", "-": r"\-", "'": r"\(aq", "^": r"\(ha", "~": r"\(ti", "`": r"\(ga", "…": "..."}
 
 
@@ -37,14 +37,14 @@ def title(macro: str, text: str) -> str:
 
 
 def entry(tag: str, text: str) -> Iterator[str]:
-    """Yield a list entry with a term and its explanation. `tag`: the term, already formatted as roff."""
+    """Yield a list entry with a term and its description. `tag` is the term, already formatted as roff."""
     yield from (".TP", tag, plain(text) or r"\&")
 
 
 def page(lines: Iterable[str]) -> str:
-    """Join the lines of the page.
+    """Join the lines of the man page.
 
-    Remove .PP, which begins a paragraph, after a heading, because a heading already begins one.
+    Drop any .PP (new paragraph) that follows a heading, because the heading already starts a paragraph.
     """
     kept: list[str] = []
     for line in lines:
@@ -54,9 +54,9 @@ def page(lines: Iterable[str]) -> str:
 
 
 def prose(text: str) -> Iterator[str]:
-    """Yield the paragraphs of a text. Lines that are indented or contain columns keep their line breaks.
+    """Yield the text as roff paragraphs. Lines that are indented or contain columns keep their line breaks.
 
-    `filled` collects running text, which the viewer wraps. `kept` collects the lines after it that are shown as an
+    `filled` collects running text, which the viewer wraps. `kept` collects the lines after it, which are shown as an
     example.
     """
     for paragraph in re.split(r"\n\s*\n", textwrap.dedent(text).strip("\n")):
@@ -82,5 +82,5 @@ def _paragraph(filled: list[str], kept: list[str]) -> Iterator[str]:
 
 
 def example(text: str) -> Iterator[str]:
-    """Yield a text that keeps its line breaks."""
+    """Yield the text as a preformatted block."""
     yield from (".PP", ".RS 4", ".nf", *plain(textwrap.dedent(text)).splitlines(), ".fi", ".RE")

@@ -1,4 +1,4 @@
-"""`cloudgrpc man`: show the manual page in a terminal. In a pipe, print its roff source, for `man -l -`."""
+"""`cloudgrpc man`: show the man page in a terminal or, when piped, print its roff source for `man -l -`."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ def _show(viewer: str, text: str) -> int:
     with tempfile.TemporaryDirectory(prefix="cloudgrpc-") as folder:
         file = Path(folder) / "cloudgrpc.1"
         file.write_text(text, encoding="utf-8")
-        # Pass a path with a "/", which every version of man opens as a file. Only man-db has the option -l.
+        # Pass a path containing "/", which every version of man opens as a file. Only man-db has the -l option.
         return subprocess.run([viewer, str(file)], env=_environment(), check=False).returncode  # noqa: S603 - the program is the system's own man
 
 
 def _environment() -> dict[str, str]:
-    """Return the environment variables for programs of the system.
+    """Return the environment for running system programs.
 
-    PyInstaller adds the executable's own libraries to the search path. The system's programs must not load them.
+    PyInstaller adds the executable's own libraries to the search path, and system programs must not load them.
     """
     environment = dict(os.environ)
     if getattr(sys, "frozen", False):
@@ -52,6 +52,6 @@ def _environment() -> dict[str, str]:
 
 
 def _made_on() -> date:
-    """Return the date on which this copy of the program was built or changed."""
+    """Return the date when this copy of the program was built or last modified."""
     place = sys.executable if getattr(sys, "frozen", False) else cloudgrpc.__file__
     return datetime.fromtimestamp(Path(place).stat().st_mtime, UTC).date()

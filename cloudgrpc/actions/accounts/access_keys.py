@@ -1,4 +1,4 @@
-"""Manage access keys, as their owner or as an operator. The database stores only their keyed digests."""
+"""Manage access keys, as their owner or as an admin. The database only stores their keyed digests."""
 
 from __future__ import annotations
 
@@ -19,14 +19,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Limits, Person
 
-# The searches for full drives and silent phones are this far apart.
+# Interval between checks for full drives and phones that have stopped backing up.
 CHECK_S = 600
 
 
 class AccessKeys:
-    """`user` is an account's ID or address. `operator` is the name of an admin key, or "" if the owner acts.
+    """Creates, lists and revokes access keys, and monitors device backups.
 
-    `is_at_home`: the drive has an address that phones reach only on its own network.
+    `user` is an account's ID or email address. `operator` is the name of an admin key, or "" if the owner is making the
+    request. `is_at_home` means that phones can only reach the server's address from its local network.
     """
 
     def __init__(self, database: Database, digest: Callable[[str], str], limits: Limits, *, is_at_home: bool) -> None:
@@ -37,7 +38,7 @@ class AccessKeys:
         self._next_check_s = 0.0
 
     async def add(self, user: str, terms: KeyTerms, operator: str = "") -> tuple[str, ListedKey]:
-        """Create a key, and return it with its description. Raises: see `access_keys.create`."""
+        """Create a key, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
             access_keys.create, user, terms, self._digest(key), self._limits, visitor=VISITOR.get(), operator=operator
@@ -62,5 +63,5 @@ class AccessKeys:
                 await self._db.run(backup_reminders.remind)
 
     async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
-        """End the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
+        """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
         await self._db.run(access_keys.end, user, name, with_links=with_links, visitor=VISITOR.get(), operator=operator)

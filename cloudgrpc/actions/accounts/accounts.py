@@ -1,4 +1,7 @@
-"""Enroll, sign in and sign out. Codes and tokens are created here, and the database stores only their keyed digests."""
+"""Sign-up, sign-in and sign-out.
+
+Codes and tokens are created here. The database only stores their keyed digests.
+"""
 
 from __future__ import annotations
 
@@ -69,16 +72,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Two records of a session's last use are at least this far apart.
+# Minimum interval between updates of a session's last-used time.
 TOUCH_S = 3600.0
 
-# A record that has failed is tried again sooner, because a device's key expires unless its first use is recorded.
+# A failed update is retried sooner, because a device's key expires unless its first use is recorded.
 TOUCH_RETRY_S = 60.0
 
 MAX_TOUCHED = 100_000
 TOKEN_BYTES = 32
 
-# The digits are hexadecimal.
+# Hexadecimal digits.
 LINK_TOKEN_DIGITS = 32
 
 CODE = re.compile(r"[0-9]{6}\Z")
@@ -86,11 +89,12 @@ NAME_LETTERS = 200
 
 
 class Accounts:
-    """Enrolls users and signs them in.
+    """Signs users up and signs them in.
 
-    `deliver`: as in `ExternalServices`; `promise`: the quota of a new account, and the limit on the
-    sum of all quotas; `budget`: None if codes are not mailed; `site`: the settings of the configuration; `page`: the
-    address of the drive's page, "" if there is none; `gives_codes`: False if only an operator's links sign people in.
+    `deliver` is described in `ExternalServices`. `promise` gives the quota for new accounts and the limit on the total
+    quota. `budget` is None if codes aren't emailed. `site` contains the settings from the configuration. `page` is the
+    web app's URL, or "" if there is none. `gives_codes` is False if users can only sign in with links created by an
+    admin.
     """
 
     def __init__(
@@ -119,7 +123,7 @@ class Accounts:
         self._page = page
         self._gives_codes = gives_codes
         self._rate_limiter = RateLimiter(limits.calls_per_second)
-        # For each session, or each pair of a key and an address, this holds when its use is recorded again.
+        # When to next record a use, for each session and each (key, IP address) pair.
         self._next_touch_s: dict[str, float] = {}
         self._touching: set[asyncio.Task[None]] = set()
         self._mailing: set[asyncio.Task[None]] = set()
@@ -129,16 +133,16 @@ class Accounts:
         return self._budget is not None
 
     def recognize(self, device_token: str) -> None:
-        """Count the rest of this call against the device of a token, if it is valid."""
+        """Attribute the rest of this request to the token's device, if the token is valid."""
         VISITOR.set(self.devices.identify(VISITOR.get(), device_token))
 
     async def send_code(self, email: str, link_path: str = "", language: str = "") -> tuple[str, bool]:
-        """Deliver a code. Return the address in its stored form, and whether only accounts get a mail.
+        """Send a sign-in code. Return the normalised address, and whether only existing accounts get an email.
 
-        A code that is still valid is sent again. With `link_path`, the mail has a link that signs in.
+        If the previous code is still valid, it is sent again. If `link_path` is set, the email includes a sign-in link.
 
-        Neither the result nor its timing tells who has an account or an invitation. So addresses that may not join
-        get a code too, and a mail from the reserve is not waited for.
+        Neither the result nor its timing may reveal who has an account or an invitation. So addresses that aren't
+        allowed to join also get a code, and emails from the reserve are sent in the background.
 
         Raises: InvalidField, NoCodeByMail, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
@@ -159,7 +163,7 @@ class Accounts:
         grant = kept.grant
         (code, token) = self._code_and_token(kept.seed)
         link = sign_in_link(self._page, token) if self._page and link_path else ""
-        # The reserve is the part of the daily mail budget that only addresses with an account can use.
+        # The reserve is the part of the daily email budget that only addresses with an account can use.
         if grant is Grant.RESERVE:
             _start(self._mail(address, code, link, mail_id, language), self._mailing, "couldn't deliver a sign-in code")
         elif grant is Grant.MAIL:
@@ -171,17 +175,17 @@ class Accounts:
         return address, grant is not Grant.MAIL
 
     def _code_and_token(self, seed: str) -> tuple[str, str]:
-        """Derive a code and its link's token. The stored seed gives neither without the digest key."""
+        """Derive a code and its link token. Neither can be derived from the stored seed without the digest key."""
         secret = base64.b32encode(bytes.fromhex(self._digest("code seed", seed))).decode()
         return pyotp.HOTP(secret).at(0), self._digest("link seed", seed)[:LINK_TOKEN_DIGITS]
 
     async def _mail(self, address: str, code: str, link: str, mail_id: str, language: str) -> None:
-        """Deliver a code, in the account's language unless one is given. A failure refunds the mail's budget."""
+        """Send a code in `language`, or else the account's language. Refund the email budget on failure."""
         try:
             account = None if language else await self._db.look(notice_lists.reader, address)
             await self._deliver(address, code, link, account.language if account else language)
         except CloudError:
-            # A cancellation is not caught, because the mail may have been sent if the caller has only left.
+            # Don't refund on cancellation: if the client just disconnected, the email may still have been sent.
             await self._db.run(mail_budget.give_back, mail_id, self._unused_mails(address, VISITOR.get()).all)
             raise
 
@@ -191,7 +195,7 @@ class Accounts:
         return parties.unused_mails(address, visitor, self._budget.open_part)
 
     async def wait_with_valid_code(self, email: str) -> int:
-        """Return the seconds until another code can be sent if the last one is still valid, otherwise 0."""
+        """Return the seconds until another code can be sent, or 0 if the last code is no longer valid."""
         subject = parties.subject(check_email(email), VISITOR.get())
         wait_us = await self._db.read(accounts.wait_with_valid_code, subject, self._resend_limit(subject))
         return in_seconds(wait_us) if wait_us else 0
@@ -203,9 +207,9 @@ class Accounts:
         return await self._db.read(mail_budget.concerns, self._budget) if self._budget else []
 
     async def verify_code(self, email: str, code: str) -> tuple[str, str]:
-        """Check a code. Return a token that proves once that the caller owns the address, and its new device token.
+        """Verify a code. Return a single-use token that proves the caller owns the address, and a device token.
 
-        An operator's link and a pairing code are accepted as well.
+        The device token is a new one. An admin's sign-in link or a pairing code is also accepted as the code.
 
         Raises: InvalidField, CodeWrong, CodeSpent, TooManyTries, OperatorLinkEnded, PairingCodeEnded.
         """
@@ -250,8 +254,8 @@ class Accounts:
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
-        """Return a code that signs one further device in, and when it expires. Raises: PairingNotOffered."""
-        # Where a mail can prove who signs in, a borrowed session must not be able to open further ones.
+        """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
+        # If the user can be verified by email, someone who borrows a session mustn't be able to create more sessions.
         if self.mails_codes and not has_no_mailbox(caller.email):
             raise PairingNotOffered
         code = code_of(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LETTERS]
@@ -260,24 +264,27 @@ class Accounts:
         return in_groups(code), expires_at
 
     async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
-        """Do the same as `verify_code` with the token of a mail's link. Raises: InvalidField, SignInLinkWrong."""
+        """Verify an emailed link's token, in the same way as `verify_code`.
+
+        Raises: InvalidField, SignInLinkWrong.
+        """
         address = check_email(email)
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         digests = self._digest("link", link_token), self._digest("proof", token)
-        # The code of a known device counted against no limit, so there is nothing to give back for it.
+        # A known device's code didn't count against any limit, so there is nothing to refund for it.
         if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
             await self._db.run(mail_budget.code_used, address, visitor, self._until_used(address, visitor))
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
     def _until_used(self, address: str, visitor: Visitor) -> list[RateLimit]:
-        """Return the limits that a mail counts against until somebody uses it."""
+        """Return the limits that a sign-in email counts against until it is used."""
         return [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).all]
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
-        """Create an account, and return the token of its first session and its owner.
+        """Create an account, and return its first session token and its owner.
 
-        `stays`: each use of the session renews it.
+        If `stays` is true, the session is renewed each time it is used.
         """
         address = check_email(email)
         name = check_full_name(full_name)
@@ -287,21 +294,23 @@ class Accounts:
         return session_token, caller
 
     async def log_in(self, email: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
-        """Start a session, and return its token and its owner. `stays`: as for `enroll`."""
+        """Start a session, and return its token and its owner. See `enroll` for `stays`."""
         address = check_email(email)
         session_token, session = self.new_session(address, stays=stays)
         caller = await self._db.run(accounts.log_in, address, self.proof_digest(token), session, self._site)
         return session_token, caller
 
     async def change_email(self, caller: Caller, email: str, token: str, new_token: str) -> str:
-        """Move the account to another address, and return that in its stored form. The tokens prove both addresses.
+        """Change the account's email address, and return the new address in normalised form.
+
+        The two tokens prove ownership of the old and new addresses.
 
         Raises: InvalidField, ProofMissing, EmailTaken, NotInvited.
         """
         address = check_email(email, "new_email")
         if not token or not new_token:
             raise ProofMissing(email=address if token else caller.email)
-        # The addresses are equal in the retry of a call whose reply was lost.
+        # The addresses are the same if the client is retrying after a lost response.
         if address != caller.email:
             proofs = self.proof_digest(token), self.proof_digest(new_token)
             await self._db.run(addresses.change_own, caller, address, proofs, self._site, VISITOR.get())
@@ -311,18 +320,21 @@ class Accounts:
         await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())
 
     async def reader(self, token: str) -> Caller:
-        """Return who reads files with this session token or access key. Only this and `writer` accept both."""
+        """Authenticate a session token or access key for reading files. Only this and `writer` accept both."""
         return await (self.key_holder(token) if is_access_key(token) else self.caller(token))
 
     async def writer(self, token: str) -> Caller:
-        """Return who changes files with this session token or access key. Raises: also AccessKeyReadOnly."""
+        """Authenticate a session token or access key for changing files.
+
+        Raises: AccessKeyReadOnly, in addition to the errors of `reader`.
+        """
         caller = await self.reader(token)
         if caller.key and caller.key.is_read_only:
             raise AccessKeyReadOnly
         return caller
 
     async def key_holder(self, key: str) -> Caller:
-        """Return who calls with this access key. Raises: TooManyCalls, and see `key_holders.find`."""
+        """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `key_holders.find`."""
         digest = self.key_digest(key)
         visitor = VISITOR.get()
         caller = await self._db.look(key_holders.find, digest)
@@ -332,7 +344,7 @@ class Accounts:
         return caller
 
     async def caller(self, session_token: str) -> Caller:
-        """Return the owner of a session, if the account is open.
+        """Authenticate a session token and return its owner, provided that the account is open.
 
         Raises: SessionEnded, AccountDisabled, AccountClosed, TooManyCalls.
         """
@@ -342,7 +354,7 @@ class Accounts:
         return caller
 
     async def owner(self, session_token: str) -> Caller:
-        """Return the owner of a session, even of a closed account.
+        """Authenticate a session token and return its owner, even if the account is closed.
 
         Raises: SessionEnded, AccountDisabled, TooManyCalls.
         """
@@ -360,7 +372,7 @@ class Accounts:
         await asyncio.gather(*self._touching, *self._mailing, return_exceptions=True)
 
     def _touch(self, used: str, record: Callable[..., None], *arguments: object) -> None:
-        """Record the use of a session or key at most once an hour, because each write costs as much as the call."""
+        """Record the use of a session or key, at most hourly because the write costs as much as the request."""
         moment = clock.monotonic()
         if moment < self._next_touch_s.get(used, moment):
             return
@@ -400,7 +412,7 @@ class Accounts:
 
 
 def _start(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:
-    """Run work that no caller waits for, and log `failure` if it fails."""
+    """Run `work` in the background, and log `failure` if it fails."""
 
     def done(task: asyncio.Task[None]) -> None:
         running.discard(task)
@@ -413,7 +425,7 @@ def _start(work: Coroutine[object, None, None], running: set[asyncio.Task[None]]
 
 
 def check_full_name(full_name: str) -> str:
-    """Return the name in its stored form. Raises: InvalidField."""
+    """Validate a full name, and return it in normalised form. Raises: InvalidField."""
     name = full_name.strip()
     if not name or len(name) > NAME_LETTERS or not is_one_line(name):
         raise InvalidField(field="full_name", reason=faults.BadText(maximum=NAME_LETTERS))

@@ -1,4 +1,4 @@
-"""Create, check and revoke the admin keys of operators, and limit how many wrong keys a caller may try."""
+"""Create, check and revoke admin keys, and limit how many wrong keys a client can try."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A longer name of a key is not looked up.
+# Key names longer than this aren't looked up.
 NAME_LETTERS = 100
 
-# The ID of the console's session that makes the current call, "" for other callers.
+# The ID of the admin console session making the current request, or "" for other clients.
 CONSOLE_SESSION: ContextVar[str] = ContextVar("console_session", default="")
 
 
 @dataclass
 class _KeyChecks:
-    """The key checks of one host that are running now.
+    """The key checks currently running for one host.
 
-    They run concurrently until one key is wrong. From then on they run one after another, so that a host cannot get
-    many guesses checked at once before the limit applies.
+    Checks run concurrently until a key turns out to be wrong. After that they run one at a time, so that a host can't
+    get many guesses checked in parallel before the rate limit applies.
     """
 
     calls: int = 0
@@ -56,7 +56,9 @@ class AdminKeys:
         self._guesses: dict[str, _KeyChecks] = {}
 
     async def check(self, key: str, needs: Role = Role.OPERATE) -> Operator:
-        """Return the operator whose key this is. A caller that tried too often does not learn whether the key is right.
+        """Return the admin that this key belongs to.
+
+        A client that has made too many attempts isn't told whether the key is correct.
 
         Raises: AdminKeyWrong, TooManyTries, AdminRoleTooLow.
         """
@@ -66,13 +68,13 @@ class AdminKeys:
         return operator
 
     async def check_still(self, operator: Operator) -> None:
-        """Check that the operator's key and console session have not ended meanwhile. Raises: AdminKeyWrong."""
+        """Check that the admin's key and console session are still valid. Raises: AdminKeyWrong."""
         await self._check_session()
         if operator.role is not Role.OWN and not await self._db.read(admin_keys.is_live, operator.name):
             raise AdminKeyWrong
 
     async def sign_out(self, session_id: str) -> None:
-        """End a session of the console at all gateways."""
+        """Sign out an admin console session on all gateways."""
         await self._db.run(admin_keys.end_session, session_id)
 
     async def add(self, operator: Operator, name: str, role: str) -> str:
@@ -98,10 +100,13 @@ class AdminKeys:
             await self._db.read(admin_keys.check_session, session_id)
 
     async def _operator_of(self, key: str) -> Operator:
-        """Find the operator of a key, and count a wrong key against its caller. Raises: AdminKeyWrong, TooManyTries."""
+        """Find the admin for a key, counting a wrong key against the client's rate limit.
+
+        Raises: AdminKeyWrong, TooManyTries.
+        """
         await self._check_session()
         visitor = VISITOR.get()
-        # The key of a console session was right once, so it is no guess.
+        # A console session's key was accepted earlier, so it doesn't count as a guess.
         rules = [] if CONSOLE_SESSION.get() else wrong_guesses("admin tries", visitor, self._tries_per_hour)
         with self._checks_of(visitor.host) as checks:
             wrong_before = checks.wrong
@@ -119,7 +124,7 @@ class AdminKeys:
         return operator
 
     async def _find(self, key: str, rules: Sequence[RateLimit]) -> tuple[int, Operator | None]:
-        """Return how many microseconds the caller must wait under `rules`, and the key's operator or None."""
+        """Return how many microseconds the client must wait under `rules`, and the key's admin or None."""
         digest = _digest(key)
         found = await self._db.read(admin_keys.look, digest.hex(), rules)
         if hmac.compare_digest(digest, self._digest):
@@ -132,12 +137,12 @@ class AdminKeys:
         try:
             await self._db.run(admin_keys.note_use, name)
         except CloudError as error:
-            # The disk may be full, and operators must still get in then.
+            # Admins must still be able to sign in when the disk is full.
             log.warning("couldn't record when admin key %s was last used: %s", name, error)
 
     @contextmanager
     def _checks_of(self, host: str) -> Iterator[_KeyChecks]:
-        """Yield the state that a host's running key checks share, and forget it when the last one ends."""
+        """Yield the state shared by a host's running key checks, and discard it when the last check finishes."""
         checks = self._guesses.setdefault(host, _KeyChecks())
         checks.calls += 1
         try:
@@ -153,5 +158,5 @@ def _role_words(needs: Role) -> str:
 
 
 def _digest(key: str) -> bytes:
-    """Hash the key to a fixed length, so that a comparison reveals nothing about the key's length."""
+    """Hash the key to a fixed length, so that comparing it doesn't reveal its length."""
     return hashlib.sha256(key.encode(errors="surrogatepass")).digest()

@@ -1,7 +1,8 @@
 """Let an app get an access key without ever seeing a sign-in code.
 
-The app gets a secret and a link. The link carries the digest of a key that only the secret yields. Its owner allows the
-device in the page, which stores that digest as a key. Until then nothing is stored, so any gateway can take any step.
+The app receives a secret and a link. The link contains the digest of a key that can only be derived from the secret.
+When the user approves the device in the web app, that digest is stored as an access key. Nothing is stored before then,
+so any gateway can handle any step.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ UNNAMED = "App"
 
 
 class DeviceSignIn:
-    """`digest`: the keyed digest under which access keys are stored."""
+    """Handles the steps of signing in an app. `digest` computes the keyed digest stored for an access key."""
 
     def __init__(self, database: Database, links: DeviceLinks, digest: Callable[[str], str], limits: Limits) -> None:
         self._db = database
@@ -46,11 +47,11 @@ class DeviceSignIn:
         return secret, self._links.token(request)
 
     async def read(self, token: str) -> DeviceRequest:
-        """Return what the token of a link asks for. Raises: DeviceLinkEnded."""
+        """Return the request encoded in a link's token. Raises: DeviceLinkEnded."""
         return self._links.read(token, await self._db.look(now))
 
     async def allow(self, caller: Caller, request: DeviceRequest) -> None:
-        """Give the device its key. A repeated call changes nothing. Raises: DeviceLinkEnded, TooManyAccessKeys."""
+        """Grant the device its key. Retrying has no effect. Raises: DeviceLinkEnded, TooManyAccessKeys."""
         terms = KeyTerms(request.name, is_for_device=True)
         visitor = VISITOR.get()
         await self._db.run(
@@ -58,7 +59,7 @@ class DeviceSignIn:
         )
 
     async def collect(self, secret: str) -> tuple[str, str] | None:
-        """Return the account's address and the key, from when the device is allowed until it has used the key."""
+        """Return the account's email address and the key, if the device is approved and hasn't used the key yet."""
         key = self._links.access_key(secret)
         email = await self._db.look(access_keys.waiting_owner, self._digest(key))
         return (email, key) if email else None

@@ -1,6 +1,6 @@
-"""Trust the people of a family's drive a little more than customers: they see each other, and their clocks count.
+"""Extra trust for users of a family server: they can see each other, and their devices' clocks are used.
 
-Such a drive has a home address, sells nothing, and gives accounts only to people whom the operator has chosen.
+A family server has a home network address, doesn't sell storage, and only gives accounts to people chosen by the admin.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.meta.db import Database
 
-# A drive with more accounts serves a school or an office, whose people need not know of each other.
+# A server with more accounts probably belongs to a school or office, whose users needn't know about each other.
 MAX_MEMBERS = 20
 
 
@@ -31,7 +31,7 @@ class Household:
         self._is_at_home = is_home_url(public_url)
 
     async def members(self) -> dict[str, str]:
-        """Return each person's name by their address, or nobody if this is not a family's drive."""
+        """Map each member's email address to their name. The result is empty if this isn't a family server."""
         if not self._is_at_home:
             return {}
         site, _ = await self._site.read()
@@ -41,14 +41,17 @@ class Household:
         return names if len(names) <= MAX_MEMBERS else {}
 
     async def report_time(self, device_at: int) -> None:
-        """Let the clock of the calling device witness the drive's time, because a home may have no internet."""
+        """Use the calling device's clock to check the server's time, since a home may have no internet access."""
         is_family_drive = bool(await self.members())
         if is_family_drive and _is_other_machine(VISITOR.get().host):
             self._clock.hear_device(device_at)
 
 
 def _is_other_machine(host: str) -> bool:
-    """Return whether a caller certainly has a clock of its own. Of a caller by IPv6, only the network is known."""
+    """Return whether the client is definitely another machine, with its own clock.
+
+    This is never certain for IPv6 clients, because only their network is known.
+    """
     try:
         ipaddress.IPv4Address(host)
     except ValueError:

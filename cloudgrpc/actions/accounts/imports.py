@@ -1,4 +1,4 @@
-"""Open the session in which `admin import` uploads to a person's drive."""
+"""Start the session that `admin import` uses to upload to a user's drive."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Show people their notices, and let them choose the language and the ways in which they get them.
+"""Show users their notifications, and let them choose the language and delivery methods.
 
-An announcement or a mail about a share has a link that stops the mails of its topic. The token in that link is signed
-(HMAC), so it works without an account.
+Announcement and share emails include an unsubscribe link for their topic. The link's token is signed (HMAC), so it
+works without an account.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
 
-# This has the form of a name in the IANA database of time zones, and cannot lead out of that database's folder.
+# Matches the format of IANA time zone names, and prevents path traversal out of the time zone database's folder.
 ZONE_NAME = re.compile(r"(?!/)[\w+/-]{0,64}", re.ASCII)
 
-# No list has more notices than this.
+# The maximum length of a notification list.
 MAX_NUMBERS = len(NOTICES) * notice_lists.KEPT_OF_KIND
 
 SIGNATURE_BYTES = 12
@@ -40,7 +40,7 @@ SIGNATURE_BYTES = 12
 
 @dataclass(frozen=True)
 class Listed:
-    """A notice in the reader's language."""
+    """A notification in the recipient's language."""
 
     number: int
     kind: str
@@ -54,7 +54,7 @@ class Listed:
 
 @dataclass(frozen=True)
 class Choices:
-    """How an account gets its notices. `sms_phone` is "" if no SMS can be sent to it."""
+    """An account's notification preferences. `sms_phone` is "" if the account can't receive SMS."""
 
     language: str
     time_zone: str
@@ -65,7 +65,7 @@ class Choices:
 
 
 class NoticeLists:
-    """`page` is the address of the drive's page, or "" if there is none."""
+    """Manages notification lists and preferences. `page` is the web app's URL, or "" if there is none."""
 
     def __init__(self, database: Database, config: Config, digest_key: str, page: str) -> None:
         self.key = digest_key.encode()
@@ -74,17 +74,17 @@ class NoticeLists:
         self._config = config
 
     async def site(self) -> SiteSettings:
-        """Return the settings in force, on which the advice of a notice depends."""
+        """Return the current site settings, which determine the advice in a notification."""
         return await self._db.read(site.current, configured(self._config))
 
     async def list(self, caller: Caller, language: str = "", *, with_read: bool = True) -> Sequence[Listed]:
-        """Return the caller's notices, the newest first. They are in `language`, or else in the account's."""
+        """Return the caller's notifications, newest first, in `language` or else the account's language."""
         rows = await self._db.look(notice_lists.of if with_read else notice_lists.unread_of, caller.account_id)
         if not rows:
             return []
         own_locale, settings = await self._db.look(self._read_wording, caller)
         locale = Locale(languages.best([language]) or own_locale.language, own_locale.zone)
-        # A newer gateway on the same database may have stored kinds that this one does not know.
+        # A newer gateway sharing the database may have stored kinds that this one doesn't recognise.
         return [_worded(row, locale, settings) for row in rows if row.kind in NOTICES]
 
     async def mark_read(self, caller: Caller, numbers: Sequence[int]) -> None:
@@ -94,7 +94,7 @@ class NoticeLists:
         return await self._db.read(self._read_choices, caller)
 
     async def choose(self, caller: Caller, language: str, time_zone: str, *, wants_sms: bool | None) -> None:
-        """Store the choices that are not "" or None. Raises: InvalidField."""
+        """Save the preferences, skipping any that are "" or None. Raises: InvalidField."""
         code = language.replace("-", "_")
         if code not in {"", *languages.available()}:
             raise InvalidField(field="language", reason=f"must be {' or '.join(languages.available())}")
@@ -111,29 +111,33 @@ class NoticeLists:
             await self._db.run(notice_lists.choose, caller.account_id, choices)
 
     def mail_token(self, email: str, topic: MailTopic) -> str:
-        """Return the token with which the reader of a mailbox can stop its mails of a topic."""
+        """Return the token that lets a recipient unsubscribe from emails on a topic."""
         return self._token_for(topic.subscription_key(email))
 
     async def set_mails(self, token: str, *, is_wanted: bool) -> None:
-        """Stop or allow the mails of a token's topic to its mailbox. Raises: LinkEnded if the token is not genuine."""
+        """Unsubscribe or resubscribe the token's mailbox for the token's topic.
+
+        Raises: LinkEnded if the token isn't authentic.
+        """
         subscription_key, _, _ = token.partition(".")
         if not hmac.compare_digest(token.encode(), self._token_for(subscription_key).encode()):
             raise LinkEnded
         await self._db.run(notices.set_muted, subscription_key, is_on=not is_wanted)
 
     def _token_for(self, subscription_key: str) -> str:
-        """Return the key of a subscription, followed by a dot and its signature."""
-        # The label separates these signatures from others by the same key. Changing it would end all mailed links.
+        """Return the subscription key, followed by a dot and its signature."""
+        # The prefix separates these signatures from others made with the same key. Changing it would break every link
+        # already emailed.
         signature = hmac.digest(self.key, f"share mails:{subscription_key}".encode(), "sha256")
         return f"{subscription_key}.{signature[:SIGNATURE_BYTES].hex()}"
 
     def _read_wording(self, caller: Caller) -> tuple[Locale, SiteSettings]:
-        """Return the caller's locale and the site's settings, on which the words of a notice depend."""
+        """Return the caller's locale and the site settings, which determine a notification's wording."""
         locale = locales.of(notice_lists.reader(caller.email), drive_zone.current(self._config))
         return locale, site.current(configured(self._config))
 
     def _read_choices(self, caller: Caller) -> Choices:
-        # If the account has just changed its address, a blank one gives the defaults.
+        # If the account's email address has just changed, fall back to a blank account with the defaults.
         account = notice_lists.reader(caller.email) or Account()
         sealed_phone = sms.paid_phone(caller.account_id) if self._config.sms.url else ""
         return Choices(

@@ -1,4 +1,4 @@
-"""Send the queued mails and SMS. After a crash one may be sent twice, but none is lost."""
+"""Send queued emails and SMS. After a crash a message may be sent twice, but none are lost."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.mail_order import MailBudget
     from cloudgrpc.meta.db import Database
 
-    # The arguments are the address, the subject, the text, and the URL that stops such mails or "".
+    # Arguments: email address, subject, body, and unsubscribe URL (or "").
     Notify = Callable[[str, str, str, str], Awaitable[None]]
 
 HOUR_US = DAY_US // 24
 
 
 class Notices:
-    """`text(phone, words)` sends an SMS."""
+    """Sends queued notifications. The `text` callback takes a phone number and a message, and sends an SMS."""
 
     def __init__(
         self,
@@ -55,7 +55,7 @@ class Notices:
         self._every_us = int(config.links.digest_s * 1_000_000)
 
     async def round(self) -> None:
-        """Send the mails that are due. Raises: MailBusy, MailFailed."""
+        """Send the emails that are due. Raises: MailBusy, MailFailed."""
         while await self._db.read(notices.is_any_due):
             zone = await self._db.read(drive_zone.current, self._config)
             digest = await self._db.run(notices.take, self._every_us, self._budget, zone)
@@ -68,7 +68,7 @@ class Notices:
                 raise
 
     async def send_sms(self) -> None:
-        """Send the SMS that are due, one account after another. Raises: AlertNotSent."""
+        """Send the SMS that are due, taking accounts in turn. Raises: AlertNotSent."""
         config = self._config
         while await self._db.read(sms.is_any_due):
             zone = await self._db.read(drive_zone.current, config)
@@ -91,13 +91,14 @@ class Notices:
             lines = list(digest.notices.values())
             site = await self._lists.site()
             subject, text = notice_texts.write_mail(digest.kind, lines, digest.locale, page, token, site=site)
-            # A mail provider calls this URL itself, so the token cannot stand in a fragment, as it does in the text.
+            # The email provider requests this URL directly, so the token can't go in the fragment as it does in the
+            # email body.
             unsubscribe_url = f"{page}{UNSUBSCRIBE_PATH}?token={token}" if page and token else ""
             await self._notify(digest.email, subject, text, unsubscribe_url)
             await self._db.run(notices.done, digest)
 
     async def concerns(self) -> list[Concern]:
-        """Warn of mails and SMS that have waited for more than an hour."""
+        """Return warnings about emails and SMS that have been queued for more than an hour."""
         warnings: list[Concern] = []
         count, waited_us = await self._db.read(notices.waiting)
         if waited_us >= HOUR_US + self._every_us:
@@ -109,7 +110,7 @@ class Notices:
         return warnings
 
     async def figures(self) -> list[str]:
-        """Return the lines of the weekly report."""
+        """Return lines for the weekly report."""
         lines: list[str] = []
         (count, _) = await self._db.read(notices.waiting)
         if self._budget:

@@ -1,4 +1,7 @@
-"""Let an operator make a sign-in link for a person. `Accounts.verify_code` accepts it in place of a mailed code."""
+"""Let an admin create a sign-in link for a user.
+
+`Accounts.verify_code` accepts the link in place of an emailed code.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class MadeLink:
-    """`urls`: the same link at each address of the drive. `code`: its secret, for typing."""
+    """A newly created sign-in link.
+
+    `urls` contains the link for each of the server's addresses. `code` is the link's secret, for typing in by hand.
+    """
 
     email: str
     urls: list[str]
@@ -32,7 +38,7 @@ class MadeLink:
 
 
 class OperatorLinks:
-    """`digest`: the keyed digest under which a code is stored. `pages`: the addresses of the drive's page."""
+    """Creates sign-in links. `digest` computes a code's stored keyed digest; `pages` lists the web app's URLs."""
 
     def __init__(
         self, database: Database, digest: Callable[[str], str], policy: OvercommitPolicy, pages: Sequence[str]
@@ -43,7 +49,7 @@ class OperatorLinks:
         self._pages = pages
 
     async def make(self, who: str, full_name: str, operator: Operator) -> MadeLink:
-        """Make a link for an address or a user name, and its account if there is none.
+        """Create a link for an email address or username, creating the account too if it doesn't exist.
 
         Raises: InvalidField, AccountDisabled, PoolPromised.
         """

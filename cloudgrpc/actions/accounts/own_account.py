@@ -1,4 +1,4 @@
-"""Let users manage their own account: sessions, name, data export and closing."""
+"""Let users manage their own account: sessions, name, data export and account closure."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class OwnAccount:
         return await self._db.read(sessions.list_active, caller.account_id)
 
     async def end_session(self, caller: Caller, session_id: str, *, others: bool) -> int:
-        """End one session, or all except the caller's own. Return how many ended.
+        """Sign out one session, or all except the current one. Return how many were signed out.
 
         Raises: InvalidField, SessionUnknown.
         """
@@ -49,13 +49,13 @@ class OwnAccount:
         return 1
 
     async def change_name(self, caller: Caller, full_name: str) -> str:
-        """Change the caller's name, and return it in its stored form. Raises: InvalidField."""
+        """Change the caller's name, and return it in normalised form. Raises: InvalidField."""
         name = check_full_name(full_name)
         await self._db.run(accounts.change_name, caller, name, VISITOR.get())
         return name
 
     async def export(self, caller: Caller) -> AsyncIterator[str]:
-        """Yield one JSON document in pieces: everything that is stored about the caller, except the files' content."""
+        """Stream a JSON document containing everything stored about the caller, except file contents."""
         yield json.dumps(await self._db.read(exports.person, caller.account_id), ensure_ascii=False)[:-1]
         for name, page in exports.SECTIONS.items():
             yield f', "{name}": ['
@@ -67,7 +67,7 @@ class OwnAccount:
         yield "}\n"
 
     async def _section_rows(self, page: Section, caller: Caller) -> AsyncIterator[list[Row]]:
-        """Yield the rows of one section of the export, in batches that are never empty."""
+        """Yield the rows of one export section in non-empty batches."""
         rows, after = await self._db.read(page, caller, None, ROWS_AT_ONCE)
         while rows or after is not None:
             if rows:
@@ -85,11 +85,11 @@ class OwnAccount:
         return await self._db.run(closed_accounts.close, caller, proof_digest, self._grace_us, VISITOR.get())
 
     async def reopen(self, caller: Caller) -> bool:
-        """Reopen a closed account. Return False if it was open."""
+        """Reopen a closed account. Return False if it was already open."""
         return await self._db.run(closed_accounts.reopen, caller, VISITOR.get())
 
     async def tidy(self) -> None:
-        """Delete expired records, and closed accounts after their grace period. Upkeep calls this every round."""
+        """Delete expired records, and closed accounts past their grace period. Called on every maintenance run."""
         await self._db.run(accounts.sweep)
         for account_id in await self._db.read(closed_accounts.due, REMOVED_AT_ONCE):
             if await self._db.run(closed_accounts.remove, account_id):

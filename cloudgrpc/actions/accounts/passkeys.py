@@ -1,8 +1,8 @@
 """Add passkeys to an account, and sign in with them.
 
-WebAuthn is a challenge-response protocol with two steps: the gateway hands out a random challenge, and the browser
-returns it with the passkey's signature. The gateway signs each challenge instead of storing it, so the second step may
-reach another gateway than the first.
+WebAuthn is a two-step challenge-response protocol: the gateway issues a random challenge, and the browser returns it
+with the passkey's signature. The gateway signs each challenge instead of storing it, so the two steps can be handled by
+different gateways.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 
-# A challenge for signing in belongs to no account, because only the passkey will tell who is signing in.
+# A sign-in challenge isn't tied to an account, because the user isn't known until the passkey identifies them.
 ANY_ACCOUNT = ""
 
 
 class Passkeys:
-    """Runs both steps of creating a passkey, and both steps of signing in with one.
+    """Handles both steps of creating a passkey, and both steps of signing in with one.
 
-    `public_url` is the setting of that name in [web]. Browsers bind a passkey to a host name. If the URL has none, the
-    drive offers no passkeys, and the methods return "" in place of the browser's options.
+    `public_url` is the setting of the same name in [web]. Browsers bind a passkey to a hostname. If the URL doesn't
+    have one, passkeys are unavailable and the methods return "" instead of the browser options.
     """
 
     def __init__(self, database: Database, links: DeviceLinks, sessions: Accounts, public_url: str) -> None:
@@ -43,7 +43,7 @@ class Passkeys:
         self._party = RelyingParty(public_url)
 
     async def list(self, caller: Caller) -> tuple[list[ListedPasskey], str]:
-        """Return the caller's passkeys, and the options with which a browser creates another one."""
+        """Return the caller's passkeys, and the options that a browser needs to create another."""
         existing = await self._db.read(passkeys.list_all, caller.account_id)
         if not self._party.host:
             return existing, ""
@@ -53,7 +53,7 @@ class Passkeys:
         return existing, options
 
     async def add(self, caller: Caller, text: str) -> None:
-        """Verify and store the new passkey that a browser sent as JSON. Raises: PasskeyRefused, TooManyPasskeys."""
+        """Verify and store a new passkey that the browser sent as JSON. Raises: PasskeyRefused, TooManyPasskeys."""
         response = Response.parse(text, is_new=True)
         await self._verified_challenge(response, caller.account_id)
         credential = self._party.new_credential(response)
@@ -63,17 +63,19 @@ class Passkeys:
         await self._db.run(passkeys.remove_own, caller, passkey_id, VISITOR.get())
 
     async def begin_login(self) -> str:
-        """Return the options with which a browser asks for a passkey."""
+        """Return the options that a browser needs to prompt for a passkey."""
         if not self._party.host:
             return ""
         challenge = await self._new_challenge(ANY_ACCOUNT)
         return self._party.request_options(challenge)
 
     async def log_in(self, text: str, email: str, *, stays: bool) -> tuple[str, Caller]:
-        """Verify the signed challenge that a browser sent as JSON, and return a new session's token and its caller.
+        """Verify a signed challenge that the browser sent as JSON, and return a new session's token and owner.
 
-        Unless `email` is "", the passkey must belong to the account with that address. `stays` means the same as in
-        `Accounts.log_in`. Raises: PasskeyRefused.
+        If `email` isn't "", the passkey must belong to the account with that address. See `Accounts.log_in` for
+        `stays`.
+
+        Raises: PasskeyRefused.
         """
         response = Response.parse(text, is_new=False)
         address = check_email(email) if email else ""
@@ -91,5 +93,8 @@ class Passkeys:
         return self._links.token(Challenge(account_id, nonce, issued_at))
 
     async def _verified_challenge(self, response: Response, account_id: str) -> Challenge:
-        """Return the response's challenge if a gateway issued it recently, for this account. Raises: PasskeyRefused."""
+        """Return the response's challenge, provided that a gateway issued it recently for this account.
+
+        Raises: PasskeyRefused.
+        """
         return self._links.read_challenge(response.challenge, account_id, await self._db.look(now))

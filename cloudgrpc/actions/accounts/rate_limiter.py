@@ -1,4 +1,4 @@
-"""Limit how many calls a second each caller may make. Each process counts separately."""
+"""Limit each client's requests per second. Each process keeps its own counts."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
 BURST_S = 10
-MIN_OF_PARTY = 1000  # calls a second
+MIN_OF_PARTY = 1000  # requests per second
 MAX_NAMES = 100_000
 
 
@@ -22,7 +22,7 @@ class RateLimiter:
         self._due: dict[str, int] = {}
 
     def take(self, name: str) -> None:
-        """Count one call of the caller with this name. Raises: TooManyCalls."""
+        """Count a request from the client with this name. Raises: TooManyCalls."""
         moment = clock.monotonic_us()
         self._due[name], wait = take_turn(self._rule, self._due.get(name, 0), moment)
         if wait:
@@ -32,14 +32,17 @@ class RateLimiter:
 
 
 class PeerLimiter:
-    """Limits the calls of each address. One party gets half of them, so that it cannot stop its neighbours."""
+    """Limits requests per IP address.
+
+    A single party (a device or connection) only gets half the limit, so that it can't block others at the same address.
+    """
 
     def __init__(self, per_second: int) -> None:
         self._addresses = RateLimiter(per_second)
         self._parties = RateLimiter(max(MIN_OF_PARTY, per_second // 2))
 
     def take(self, visitor: Visitor) -> None:
-        """Count one call. Raises: TooManyCalls."""
+        """Count a request. Raises: TooManyCalls."""
         if party := visitor.party:
             self._parties.take(party)
         self._addresses.take(visitor.host)

@@ -1,4 +1,4 @@
-"""Read and change the site's settings and terms, invite people, and write to all of them."""
+"""Read and change the site settings and terms, invite people, and send announcements."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.models import Invitation
     from cloudgrpc.meta.db import Database
 
-# For this long, pages may miss a change that was made through another gateway.
+# How long pages may show stale settings after a change made through another gateway.
 FRESH_S = 2.0
 
 PATIENCE_S = 1.0
@@ -58,11 +58,11 @@ class SiteAdmin:
         return self._config.mail.gives_codes
 
     async def read(self) -> tuple[SiteSettings, list[str]]:
-        """Return the settings in force, and the names of those that an operator has set."""
+        """Return the current settings, and the names of the settings that an admin has overridden."""
         return await self._cached.refresh()
 
     async def for_pages(self) -> SiteSettings:
-        """Return recent settings. A page must also load while the database is away, to be able to say so."""
+        """Return cached settings, so that a page can still load and report it when the database is unavailable."""
         if not self._cached.is_fresh:
             with contextlib.suppress(CloudError, TimeoutError):
                 await self._reading.ask()
@@ -70,7 +70,7 @@ class SiteAdmin:
         return settings
 
     async def adapt_advice(self, error: CloudError) -> None:
-        """Let an error about a quota refer to the operator if the drive sells nothing. Every protocol calls this."""
+        """Make a quota error refer users to the admin if the site doesn't sell storage. Called by every protocol."""
         if isinstance(error, Limit) and error.is_of_quota:
             settings = await self.for_pages()
             if not settings.sells:
@@ -83,7 +83,7 @@ class SiteAdmin:
         return terms.of(await self.for_pages(), self._config)
 
     async def terms_for(self, locale: Locale) -> tuple[Terms, str]:
-        """Return the terms in force, and their text for one reader."""
+        """Return the current terms, and their text for this locale."""
         settings = await self.for_pages()
         return terms.of(settings, self._config), terms.text_for(locale, settings, self._config)
 
@@ -92,7 +92,7 @@ class SiteAdmin:
         return bool(versions) and not await self._db.read(is_accepted, account_id, versions)
 
     async def accept_terms(self, account_id: str, version: str) -> None:
-        """Raises: TermsChanged."""
+        """Record that the account has accepted this version of the terms. Raises: TermsChanged."""
         current = terms.of((await self.read())[0], self._config)
         if version != current.version:
             raise TermsChanged
@@ -102,9 +102,12 @@ class SiteAdmin:
     async def announce(
         self, english: str, french: str, translations: dict[str, str], operator: Operator, *, is_essential: bool
     ) -> int:
-        """Write to all accounts, and return their number. One language can stand for all. Raises: InvalidField.
+        """Send an announcement to all accounts, and return the number of accounts.
 
-        An essential announcement is mailed also to the customers who have stopped announcements.
+        A text in one language is enough for all recipients. An essential announcement is emailed even to customers who
+        have unsubscribed from announcements.
+
+        Raises: InvalidField.
         """
         if not (english or french or translations):
             raise InvalidField(field="text", reason=faults.Empty())
@@ -126,9 +129,10 @@ class SiteAdmin:
     async def change(
         self, settings: Mapping[str, Any], change: Sequence[str], reset: Sequence[str], operator: Operator
     ) -> None:
-        """Store the `settings` named in `change`, and drop those in `reset`.
+        """Store the `settings` named in `change`, and remove the overrides named in `reset`.
 
-        If `settings` names a currency, new tiers are stored only while the drive has that one.
+        If `settings` includes a currency, new tiers are only stored if the site still uses that currency.
+
         Raises: InvalidField, CurrencyChanged, QuotasShared.
         """
         for field, names in (("change", change), ("reset", reset)):
@@ -152,7 +156,10 @@ class SiteAdmin:
         await self._db.run(self._store, values, reset, operator.name, seen_currency)
 
     async def invite(self, emails: Sequence[str], operator: Operator, *, notify: bool) -> tuple[list[str], list[str]]:
-        """Return the addresses that were invited, and those with an account. Raises: InvalidField, JoiningClosed."""
+        """Invite people. Return the addresses that were invited, and those that already have an account.
+
+        Raises: InvalidField, JoiningClosed.
+        """
         if not 1 <= len(emails) <= INVITATIONS_AT_ONCE:
             raise InvalidField(field="emails", reason=faults.BadAddressCount(maximum=INVITATIONS_AT_ONCE))
         addresses = sorted({check_email(email, repr(email[:80])) for email in emails})
@@ -161,20 +168,20 @@ class SiteAdmin:
         return invited, sorted(set(addresses) - set(invited))
 
     async def invitations(self, page_token: str) -> tuple[list[Invitation], str]:
-        """Return a page of invitations, and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of invitations, and the next page token ("" on the last page). Raises: InvalidField."""
         (after,) = read_token(page_token, str) or ("",)
         found = await self._db.read(invitations.page, after, INVITATIONS_AT_ONCE)
         return found, write_token(found[-1].email) if len(found) == INVITATIONS_AT_ONCE else ""
 
     async def revoke(self, email: str, operator: Operator) -> None:
-        """Withdraw an invitation. Raises: InvalidField, Missing."""
+        """Revoke an invitation. Raises: InvalidField, Missing."""
         await self._db.run(invitations.revoke, check_email(email), operator.name)
 
     async def close(self) -> None:
         await self._reading.close()
 
     def _store(self, values: Mapping[str, Any], reset: Sequence[str], operator: str, seen_currency: str) -> None:
-        """Change the settings in one transaction. The operator typed the prices for `seen_currency`, if that is set."""
+        """Change the settings in one transaction. `seen_currency`, if set, is the currency of the entered prices."""
         before = site.current(self._configured)
         site.change(self._configured, values, reset, operator)
         after = site.current(self._configured)

@@ -1,4 +1,4 @@
-"""List all accounts for operators, and let them create, change and remove accounts."""
+"""Let admins list, create, change and remove accounts."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 MAX_PAGE_SIZE = 10_000
-# An account takes at least 100 bytes on the wire, so no more than this can fit a reply of 4 MiB.
+# Each account takes at least 100 bytes on the wire, so a 4 MiB response can't fit more than this.
 MAX_WHOLE_LIST = 40_000
 SEARCH_LETTERS = 320
 REASON_LETTERS = 200
 
-# A quota is limited, so that the sum of all quotas fits into a database column.
+# Quotas are capped so that their total fits in a database column.
 MAX_QUOTA = 1 << 50
 
-# The details of an account contain this many of its newest files, payments and events.
+# Number of recent files, payments and events included in an account's details.
 FILES = 100
 PAYMENTS = 20
 EVENTS = 50
@@ -38,7 +38,7 @@ EVENTS = 50
 
 @dataclass(frozen=True)
 class Changed:
-    """An account after a change of its quota, with the storage that may be and is promised to all accounts."""
+    """An account after a quota change, with the maximum and current total quota across all accounts."""
 
     user: User
     promisable_bytes: int
@@ -51,9 +51,10 @@ class UserAdmin:
         self._policy = policy
 
     async def list(self, search: str, page_size: int, page_token: str) -> tuple[list[User], str]:
-        """Return a page of accounts, newest first, and the next page's token ("" after the last).
+        """Return a page of accounts, newest first, and the next page token ("" on the last page).
 
-        `search`: part of an address or name; `page_size`: 0 for all accounts in one page.
+        `search` is part of an email address or name. A `page_size` of 0 returns all accounts in one page.
+
         Raises: InvalidField, ListTooLong.
         """
         if not 0 <= page_size <= MAX_PAGE_SIZE:
@@ -67,15 +68,22 @@ class UserAdmin:
         return found, write_token(*last) if last else ""
 
     async def details(self, user: str) -> Details:
-        """Return an account with its newest files, payments and events. `user`: ID or address. Raises: UserUnknown."""
+        """Return an account with its recent files, payments and events.
+
+        `user` is the account's ID or email address.
+
+        Raises: UserUnknown.
+        """
         return await self._db.read(users.details, user, FILES, PAYMENTS, EVENTS)
 
     async def set_quota(
         self, user: str, quota_bytes: int | None, expected_bytes: int | None, operator: Operator
     ) -> Changed:
-        """Set the quota of an account, but only if its current quota is `expected_bytes` or that is None.
+        """Set an account's quota, provided that `expected_bytes` is None or matches the current quota.
 
-        With None as `quota_bytes`, the quota follows the disks. Raises: InvalidField, UserUnknown, QuotaMoved.
+        If `quota_bytes` is None, the quota tracks disk capacity.
+
+        Raises: InvalidField, UserUnknown, QuotaMoved.
         """
         follows_disks = quota_bytes is None
         if follows_disks and not self._policy.has_shared_quotas:
@@ -103,13 +111,13 @@ class UserAdmin:
         return self._policy.has_shared_quotas
 
     async def follow_disks(self) -> None:
-        """Bring the quotas that follow the disks up to date."""
+        """Update the quotas that track disk capacity."""
         if self.has_shared_space:
             for account_id in await self._db.read(shared_quotas.outdated, self._policy):
                 await self._db.run(shared_quotas.follow, account_id, self._policy)
 
     async def disable(self, user: str, reason: str, operator: Operator) -> User:
-        """End the account's sessions and let nobody sign in to it. Raises: InvalidField, UserUnknown."""
+        """Sign out the account's sessions and block further sign-ins. Raises: InvalidField, UserUnknown."""
         text = reason.strip()
         if len(text) > REASON_LETTERS or not is_one_line(text):
             raise InvalidField(field="reason", reason=faults.BadOptionalText(maximum=REASON_LETTERS))
@@ -124,7 +132,10 @@ class UserAdmin:
     async def create(
         self, email: str, full_name: str, quota_bytes: int | None, operator: Operator, *, notify: bool
     ) -> User:
-        """Create an account. `quota_bytes`: None for the usual one. Raises: InvalidField, EmailTaken, PoolPromised."""
+        """Create an account, with the default quota if `quota_bytes` is None.
+
+        Raises: InvalidField, EmailTaken, PoolPromised.
+        """
         address = check_email(email)
         name = check_full_name(full_name)
         _check_quota(quota_bytes or 0)
@@ -133,7 +144,10 @@ class UserAdmin:
         return await self._db.read(users.user_of, account_id)
 
     async def rename(self, user: str, full_name: str, email: str, operator: Operator) -> User:
-        """Change an account's name and address. "" keeps a value. Raises: InvalidField, UserUnknown, EmailTaken."""
+        """Change an account's name and email address. Pass "" to leave either unchanged.
+
+        Raises: InvalidField, UserUnknown, EmailTaken.
+        """
         name = full_name and check_full_name(full_name)
         address = email and check_email(email, "new_email")
         account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())

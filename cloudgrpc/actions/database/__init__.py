@@ -1,1 +1,1 @@
-"""Back up and restore the metadata, and keep a restored drive read-only until it was checked."""
+"""Back up and restore the metadata, and keep a restored server read-only until it has been checked."""

@@ -1,7 +1,7 @@
-"""Find the moments that the nodes can restore, and read each as an ordinary backup (point-in-time recovery).
+"""Find the restore points on the nodes, and read each as a regular backup (point-in-time recovery).
 
-A moment is a whole backup with the segments of the change log that lead from it to one position. This needs no
-database, so it also works on the disks of a drive that no longer runs.
+A restore point is a full backup plus the change log segments that lead from it to a given position. No database is
+needed, so this also works on the disks of a server that is no longer running.
 """
 
 from __future__ import annotations
@@ -37,10 +37,11 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class StoredBackup:
-    """A moment that can be restored. `after_gap`: later segments, to which no chain leads from here.
+    """A restore point.
 
-    `fallback`: the same moment from an earlier whole backup, with more of the log.
-    `is_abandoned`: it doesn't lead up to the end of the newest timeline.
+    `after_gap`: later segments that can't be reached from here because of a gap in the log. `fallback`: the same
+    restore point, built from an earlier full backup and more of the log. `is_abandoned`: whether it's off the path to
+    the end of the newest timeline.
     """
 
     name: str
@@ -73,7 +74,7 @@ class StoredBackup:
 
     @property
     def position(self) -> str:
-        """Return the name by which moments are ordered, whatever their clocks said."""
+        """Return the name used to order restore points, regardless of their timestamps."""
         return self.segments[-1].end if self.segments else self.base.name
 
     @property
@@ -86,7 +87,7 @@ class StoredBackup:
 
     @property
     def gap(self) -> str:
-        """Return the time whose changes cannot be applied, as an interval of ISO 8601, or "" if there is none."""
+        """Return the period whose changes can't be applied, as an ISO 8601 interval, or "" if there's no gap."""
         if not self.after_gap:
             return ""
         return f"{rfc3339(self.moment)}/{rfc3339(self.after_gap[-1].manifest.made_at)}"
@@ -94,9 +95,9 @@ class StoredBackup:
 
 @dataclass(frozen=True)
 class Timeline:
-    """The files that lead up to a point which nothing else follows, in order. `core.database.timelines` explains it.
+    """The files, in order, that lead up to a point with no successor. See `core.database.timelines`.
 
-    `end`: its last state that can be restored, or None if it has no full backup.
+    `end` is its latest restore point, or None if it has no full backup.
     """
 
     point: LogPoint
@@ -110,7 +111,7 @@ class Timeline:
 
     @property
     def replayable_files(self) -> list[SealedFile]:
-        """Return the files that have its last payments and revocations. A gap doesn't matter to their replay."""
+        """Return the files with the timeline's latest payments and revocations. Gaps don't affect their replay."""
         return [*self.end.files, *self.end.after_gap] if self.end else self.files
 
     def files_outside(self, history: History) -> list[SealedFile]:
@@ -119,12 +120,13 @@ class Timeline:
 
 @dataclass(frozen=True)
 class Found:
-    """The moments that the series keeps. `by_name` also has the positions between them.
+    """The result of searching the nodes for restore points.
 
-    `backups` has those of the newest timeline, newest first, and then the abandoned ones. `timelines` is newest first.
+    `backups` lists the retained restore points: those on the newest timeline, newest first, followed by the abandoned
+    ones. `by_name` also includes the positions in between. `timelines` is sorted newest first.
 
-    `missing`: the nodes of the newest one that did not answer. `unreadable`: the later files that have another key.
-    `suspects`: the nodes that have pieces which the gateway did not write.
+    `missing`: nodes listed in the newest restore point that didn't respond. `unreadable`: later files encrypted with a
+    different key. `suspects`: nodes with pieces that the gateway didn't write.
     """
 
     backups: list[StoredBackup]
@@ -138,7 +140,7 @@ class Found:
     segments: Listing
 
     def named(self, name: str) -> StoredBackup:
-        """Raises: NoBackupFound, BackupUnreadable."""
+        """Return the restore point with this name. Raises: NoBackupFound, BackupUnreadable."""
         if name in self.by_name:
             return self.by_name[name]
         if self.backups or not self.unreadable:
@@ -147,9 +149,10 @@ class Found:
 
 
 class BackupReader:
-    """`stores` returns the nodes to ask, and `keys` all keys that may have sealed a file.
+    """Finds and reads the backups on the nodes.
 
-    `folder` takes the temporary files, which need about the size of the database. The default is the system's.
+    `stores` returns the nodes to query, and `keys` returns every key that a file may be encrypted with. `folder` is for
+    temporary files, which need about as much space as the database. It defaults to the system's temporary folder.
     """
 
     def __init__(self, stores: Stores, keys: Keys, folder: Path | None = None) -> None:
@@ -157,19 +160,19 @@ class BackupReader:
         self.segments = SealedFiles(stores, keys, SEGMENTS)
         self.journals = SealedFiles(stores, keys, JOURNALS)
         self.folder = folder
-        # These are the suspects of the last search.
+        # The suspect nodes from the last search.
         self.suspects: list[str] = []
 
     async def find(self, *, is_quick: bool = False) -> Found:
-        """Search the nodes. `is_quick` is as for `SealedFiles.find`."""
-        # A backup is written after the segments that it needs, so it is listed before them.
+        """Search the nodes. See `SealedFiles.find` for `is_quick`."""
+        # A backup is written after the segments it needs, so list the backups first.
         bases = await self.bases.find(is_quick=is_quick)
         segments = await self.segments.find(is_quick=is_quick)
         self.suspects = sorted(bases.suspects | segments.suspects)
         answered = bases.answered & segments.answered
         unreadable = [*bases.unreadable, *segments.unreadable]
 
-        # Where several backups lead to one position, the others are the newest one's fallback.
+        # If several backups lead to the same position, the older ones are fallbacks for the newest.
         by_position = dict[str, StoredBackup]()
         kept_positions = set[str]()
         for base in reversed(bases.files):
@@ -207,7 +210,7 @@ class BackupReader:
         )
 
     async def read_last_records(self, timeline: Timeline) -> journal.Records:
-        """Do as `read_records` for the end of a timeline, from an earlier full backup if necessary."""
+        """Call `read_records` for the end of a timeline, falling back to an earlier full backup if necessary."""
         after_gap = timeline.end.after_gap if timeline.end else ()
         *others, last = [[*way.files, *after_gap] for way in timeline.end.ways] if timeline.end else [timeline.files]
         for files in others:
@@ -216,7 +219,10 @@ class BackupReader:
         return await self.read_records(last)
 
     async def read_records(self, files: Sequence[SealedFile]) -> journal.Records:
-        """Return the payments and revocations in these files, applied in order. Raises: BackupUnreadable, LocalFile."""
+        """Return the payments and revocations from applying these files in order.
+
+        Raises: BackupUnreadable, LocalFile.
+        """
         kinds = {kind.prefix: kind for kind in (self.bases, self.segments, self.journals)}
         records = journal.Records()
         with spool.opened(self.folder) as file:
@@ -226,13 +232,16 @@ class BackupReader:
         return records
 
     def read(self, backup: StoredBackup) -> AsyncIterator[bytes]:
-        """Yield a backup's file with the state of that moment. Raises: BackupUnreadable, LocalFile."""
+        """Yield a backup file with the state at this restore point. Raises: BackupUnreadable, LocalFile."""
         if not backup.segments:
             return self.bases.read(backup.base)
         return self.folded(backup.segments, backup.base)
 
     async def folded(self, segments: Sequence[SealedFile], base: SealedFile | None = None) -> AsyncIterator[bytes]:
-        """Yield consecutive segments as one, or `base` with them applied. Raises: BackupUnreadable, LocalFile."""
+        """Merge consecutive segments into one, or apply them to `base`, and yield the result.
+
+        Raises: BackupUnreadable, LocalFile.
+        """
         with spool.opened(self.folder) as file, folding.opened(self.folder) as changes:
             for segment in segments:
                 await spool.receive(file, self.segments.read(segment))
@@ -249,9 +258,10 @@ class BackupReader:
     async def salvaged(
         self, segments: Sequence[SealedFile], base: SealedFile | None, skipped: list[SealedFile]
     ) -> AsyncIterator[bytes]:
-        """Do as `folded` for segments that needn't connect. Those that can't be applied are added to `skipped`.
+        """Merge segments like `folded`, but allow gaps. Segments that can't be applied are added to `skipped`.
 
-        The result may have rows without their counterparts, so only an export can use it.
+        The result may contain rows whose related rows are missing, so it's only suitable for an export.
+
         Raises: BackupUnreadable if `base` is unreadable, LocalFile.
         """
         with (
@@ -261,7 +271,7 @@ class BackupReader:
         ):
             if base:
                 await spool.receive(base_file, self.bases.read(base))
-                # With the backup's header in place, the segments of another schema are rejected.
+                # Add the backup's header first, so that segments with a different schema are rejected.
                 changes.add(islice(parts_of(base_file), 1))
             for segment in segments:
                 try:
@@ -281,7 +291,7 @@ class BackupReader:
 def _timelines(
     bases: Sequence[SealedFile], segments: Sequence[SealedFile], moments: dict[str, StoredBackup]
 ) -> list[Timeline]:
-    """Group the files into timelines, newest first. `moments` has all that can be restored, by position."""
+    """Group the files into timelines, newest first. `moments` has every restore point, by position."""
     files = sorted([*bases, *segments], key=lambda file: file.point.position)
     timelines = []
     for head in heads(file.point for file in files):
@@ -289,8 +299,8 @@ def _timelines(
         own_moments = [moment for moment in moments.values() if head.includes(moment.point)]
         generation = own_files[-1].manifest.generation
         if not head.writer:
-            # These files don't say which timeline they belong to. Each restore began a new chain, so anything that
-            # follows an earlier chain was written by a replaced server.
+            # These files don't record their timeline. Each restore started a new chain, so anything that follows an
+            # earlier chain was written by a server that has been replaced.
             chain_start = max(
                 (file.name for file in own_files if not file.is_segment and file.start == file.name), default=""
             )
@@ -300,17 +310,17 @@ def _timelines(
             unreachable = [file for file in own_files if file.is_segment and file.end not in moments]
             end = replace(end, after_gap=[file for file in unreachable if file.end > end.position])
         if end and not head.writer:
-            # After `upgrade --back`, the earlier release has taken over from the files before its backup.
+            # After `upgrade --back`, the earlier release has taken over from the files that precede its backup.
             generation = max(file.manifest.generation for file in files if file.point.position <= end.base.name)
         timelines.append(Timeline(head, generation, own_files, end))
     return sorted(timelines, key=lambda timeline: (timeline.generation, timeline.point.position), reverse=True)
 
 
 def _moments_from(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str, StoredBackup]:
-    """Return, by position, all that can be restored from one whole backup. The first has the backup's own name.
+    """Return every restore point based on one full backup, by position. The first is named after the backup.
 
-    The backup's snapshot was taken somewhere between its two positions. So the log is applied from the first, and gives
-    a true state only once it has passed the second.
+    The backup's snapshot was taken somewhere between its start and end positions. The log is therefore applied from the
+    start position, and the state is only consistent once it has passed the end position.
     """
     during = paths_from(base.start, segments).get(base.end)
     if not during:
@@ -322,7 +332,7 @@ def _moments_from(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str,
 
 
 async def in_thread(step: Callable[[], T]) -> T:
-    """Run a step in a thread. A cancelled caller still waits for it, because it then closes the step's files."""
+    """Run `step` in a thread. If cancelled, wait for it to finish, since the caller then closes its files."""
     running = asyncio.ensure_future(asyncio.to_thread(step))
     try:
         return await shielded(running)

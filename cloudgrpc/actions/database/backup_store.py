@@ -1,4 +1,4 @@
-"""Write sealed backups and segments of the change log onto the nodes, copy them between nodes, and delete them."""
+"""Write encrypted backups and change log segments to the nodes, copy them between nodes, and delete them."""
 
 from __future__ import annotations
 
@@ -33,19 +33,25 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A segment up to this size shares one piece with its manifest. A search reads that piece from every node.
+# A segment up to this size is stored in the same piece as its manifest. A search reads that piece from every node.
 INLINE_BYTES = 32 << 10
 
-# Once a segment is safe, slower nodes get as much time again, and this much more. They catch up later otherwise.
+# Once a segment is safely stored, slower nodes get the same amount of time again, plus this margin. If that's not
+# enough, they catch up later.
 STRAGGLER_S = 2.0
 
-# These replace the placement's random numbers. The first wins against any weight, so the log stays with its backup.
+# Fixed values used instead of the placement's random numbers. `HOLDER_DRAW` beats any weight, so the log stays on the
+# same nodes as its backup.
 HOLDER_DRAW = 1 - 1e-12
 OTHER_DRAW = 0.5
 
 
 class BackupStore(BackupReader):
-    """The first of `keys` seals new files. `is_here` says whether a node shares the gateway's machine."""
+    """Reads and writes the backups on the nodes.
+
+    New files are encrypted with the first of `keys`. `is_here` returns whether a node is on the same machine as the
+    gateway.
+    """
 
     def __init__(self, nodes: Nodes, keys: Keys, is_here: Callable[[NodeState], bool], folder: Path) -> None:
         super().__init__(self._online_stores, keys, folder)
@@ -58,14 +64,15 @@ class BackupStore(BackupReader):
         return fingerprint(self._keys()[0])
 
     async def copies(self) -> int:
-        """Return how many nodes should hold each file, which is one more than for a chunk."""
+        """Return how many nodes should store each file: one more than for a chunk."""
         wanted, _ = await self._nodes.copies()
         return wanted + 1
 
     async def takers(self) -> dict[str, Candidate]:
-        """Return the nodes that take chunks, and, to be tried last, those that are too full for that.
+        """Return the nodes that accept chunks, plus almost full nodes as a last resort.
 
-        A node stops taking chunks while a few percent of it are free. The names of its last files must still reach it.
+        A node stops accepting chunks when it still has a few percent free. The names of its last files must still reach
+        it.
         """
         almost_full = {
             node_id: replace(self._nodes.candidate(node), is_suspect=True)
@@ -75,7 +82,7 @@ class BackupStore(BackupReader):
         return almost_full | await self._nodes.takers()
 
     async def ranked(self, holder_ids: Collection[str]) -> list[NodeState]:
-        """Return the nodes that take data: other machines first, and then by zones, with the present holders first.
+        """Return the writable nodes: other machines first, then by zone, preferring those in `holder_ids`.
 
         Raises: NodesTooFew.
         """
@@ -90,14 +97,16 @@ class BackupStore(BackupReader):
     async def spread(
         self, kind: SealedFiles, name: str, manifest: Manifest, file: BinaryIO, ranked: list[NodeState]
     ) -> list[NodeState]:
-        """Write a file onto the first of these nodes at once, and return those that took it. One is better than none.
+        """Write a file concurrently to the top-ranked nodes, and return the nodes that stored it.
+
+        A single copy counts as success, since it's better than none.
 
         Raises: OSError; as `ChunkStore.put`.
         """
         file.flush()
         holders: list[NodeState] = []
         failures: list[CloudError] = []
-        # All copies must have the same key, so that their pieces can replace each other.
+        # All copies must use the same key, so that their pieces are interchangeable.
         key = self._keys()[0]
 
         async def write_copy(untried: Iterator[NodeState]) -> None:
@@ -133,7 +142,7 @@ class BackupStore(BackupReader):
         return holders
 
     async def complete(self, kind: SealedFiles, file: SealedFile, node: NodeState) -> None:
-        """Give a node the pieces of a file that it lacks. Raises: BackupUnreadable; as `ChunkStore.put`."""
+        """Copy a file's missing pieces to a node. Raises: BackupUnreadable; as `ChunkStore.put`."""
         target = self._nodes.store(node)
         for piece, stores in file.pieces.items():
             if all(store.name != target.name for store in stores):
@@ -142,7 +151,7 @@ class BackupStore(BackupReader):
                 stores.append(target)
 
     async def delete(self, kind: SealedFiles, is_unwanted: Callable[[str, str], bool]) -> None:
-        """Delete files from the nodes that answer. `is_unwanted` gets a file's name and a node's ID."""
+        """Delete files from the nodes that respond. `is_unwanted` is called with a file name and a node ID."""
         for store, pieces in await kind.listings():
             unwanted = [piece.chunk_id for piece in pieces if is_unwanted(piece.name, store.name)]
             try:
@@ -158,7 +167,7 @@ class BackupStore(BackupReader):
 async def _write(
     kind: SealedFiles, name: str, manifest: Manifest, file: BinaryIO, store: ChunkStore, *, key: bytes
 ) -> None:
-    """Store a file on one node as sealed pieces, in the form that `core.database.node_backups` describes."""
+    """Store a file on one node as encrypted pieces, in the format described in `core.database.node_backups`."""
     is_inline = kind.prefix == SEGMENTS and manifest.size_bytes <= INLINE_BYTES
     count = 1 if is_inline else 1 + -(-manifest.size_bytes // CHUNK_BYTES)
     for position in range(count):

@@ -1,4 +1,4 @@
-"""Back up the metadata while the gateway runs, and restore a backup into an empty gateway."""
+"""Back up the metadata while the gateway is running, and restore a backup into an empty gateway."""
 
 from __future__ import annotations
 
@@ -47,20 +47,22 @@ PIECE_BYTES = 1 << 20
 
 
 class Backups:
-    """Makes and restores backups. `folder`: a folder on this machine with enough free space for a backup."""
+    """Creates and restores backups. `folder` is a local folder with enough free space for a backup."""
 
     def __init__(self, database: Database, folder: Path, nodes: Nodes, restore_mode: RestoreMode) -> None:
         self._db = database
         self._folder = folder
         self._nodes = nodes
         self._restore_mode = restore_mode
-        # This lock allows one backup at a time.
+        # Only one backup runs at a time.
         self._lock = asyncio.Lock()
 
     async def make(self, operator: Operator, *, is_temporary: bool = False) -> AsyncIterator[bytes]:
-        """Yield a backup of the current metadata in pieces. Record an event once the caller has taken the last piece.
+        """Yield a backup of the current metadata in pieces, and record an event once the last piece is consumed.
 
-        `is_temporary` lets full nodes delete the chunks that only this backup refers to. Raises: LocalFile.
+        `is_temporary` lets full nodes delete chunks that only this backup refers to.
+
+        Raises: LocalFile.
         """
         async with self.snapshot() as (file, made, backup_id):
             if is_temporary:
@@ -74,10 +76,12 @@ class Backups:
     async def snapshot(
         self, *, with_keys: bool = False, is_last: bool = False
     ) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
-        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`.
+        """Yield a temporary file containing a new backup, the backup's details, and its ID in `recent_backups`.
 
-        `with_keys` includes the users' access keys. `is_last` marks the last backup before the drive moves to another
-        server, which has further tables. Raises: LocalFile, DatabaseDamaged.
+        `with_keys` includes users' access keys. `is_last` marks the final backup before a move to another server, which
+        includes extra tables.
+
+        Raises: LocalFile, DatabaseDamaged.
         """
         with spool.opened(self._folder) as file:
             async with self._lock:
@@ -102,13 +106,14 @@ class Backups:
         point: LogPoint | None = None,
         replaces_database: bool = False,
     ) -> Restored:
-        """Restore a backup with the revocations of `later` into this empty gateway, which is read-only from then on.
+        """Restore a backup into this empty gateway, apply the revocations in `later`, and leave it read-only.
+
+        `with_keys` also restores users' access keys. `is_move` means that nothing has changed since the backup, because
+        the old server was stopped for a move. `point` is the backup's position in the change log, if it came from the
+        nodes. `replaces_database` means that the gateway isn't empty but is behind the nodes, in which case only its
+        payments and revocations are kept.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
-
-        `with_keys` also restores the users' access keys. `is_move` means that nothing has changed since the backup,
-        because the old server was stopped for a move. `point`: where a backup from the nodes is in the change log.
-        `replaces_database`: the gateway is behind the nodes, not empty. It keeps only payments and revocations.
         """
 
         def restore_and_revoke(file: BinaryIO) -> Restored:
@@ -121,7 +126,7 @@ class Backups:
                 money_replay.replay(replaced)
             return restored
 
-        # This is checked first, so that the client does not send gigabytes in vain.
+        # Check this first, so that the client doesn't upload gigabytes for nothing.
         if not replaces_database:
             await self._db.read(restoring.check_empty)
         with spool.opened(self._folder) as file:
@@ -135,7 +140,9 @@ class Backups:
         return restored
 
     async def apply_later(self, operator: Operator, pieces: AsyncIterator[bytes]) -> tuple[Header, Counts]:
-        """End what has ended in a backup that is later than the restored one. Return its header and what ended.
+        """Revoke the access that was revoked in a backup newer than the restored one.
+
+        Return that backup's header and the counts of what was revoked.
 
         Raises: NotRestored, BackupUnreadable, LocalFile.
         """
@@ -147,12 +154,12 @@ class Backups:
         return later.header, await self._db.run(restored_access.apply_later, later, operator.name)
 
     async def review(self, operator: Operator, selection: Selection, action: str, size: int, token: str) -> Review:
-        """Do what `restored_access.review` does."""
+        """Delegate to `restored_access.review`."""
         return await review(self._db, operator, selection, action, size=size, token=token)
 
 
 def _check_and_write(file: BinaryIO, *, with_keys: bool, is_last: bool) -> Made:
-    """A damaged database can yield a backup that silently lacks rows, so the same snapshot is checked first."""
+    """Check the snapshot, then back it up. A damaged database could produce a backup that silently omits rows."""
     integrity.check()
     return backup.write(file, __version__, with_keys=with_keys, is_last=is_last)
 

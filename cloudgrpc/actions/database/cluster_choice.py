@@ -1,7 +1,8 @@
-"""Choose the cluster that an empty gateway recovers, when nodes of several installations connect to it.
+"""Choose which cluster an empty gateway recovers when nodes from several installations connect to it.
 
-The gateway can read a node's disk only after the node has registered. So the first node's cluster is accepted for now,
-and gives way to another cluster unless our keys open its backups. Each disk is judged once, so the choice settles.
+The gateway can't read a node's disk until the node has registered. So the first node's cluster is accepted
+provisionally, and is replaced by another cluster unless our keys can decrypt its backups. Each disk is only examined
+once, so the choice eventually settles.
 """
 
 from __future__ import annotations
@@ -30,11 +31,11 @@ class ClusterChoice:
         self._nodes = nodes
         self._keys = keys
         self._lock = asyncio.Lock()
-        # The disks that were examined, by instance ID.
+        # The ownership of each examined disk, by instance ID.
         self._ownerships: dict[str, Ownership] = {}
 
     async def consider(self, cluster_id: str, instance_id: str) -> None:
-        """Switch to a registering node's cluster, if that may have a better claim than the current one.
+        """Switch to a registering node's cluster if it may have a better claim than the current cluster.
 
         Raises: NodeUnavailable if that can't be decided yet. The node then retries.
         """
@@ -57,7 +58,10 @@ class ClusterChoice:
             await self._nodes.take_cluster_id()
 
     async def _best_claim(self, *nodes: NodeState) -> Ownership:
-        """An offline node that was never examined doesn't count. It can make its own claim when it returns."""
+        """Return the best claim among these nodes.
+
+        An offline node that was never examined doesn't count. It can make its own claim when it reconnects.
+        """
         unexamined = [node for node in nodes if node.is_online and node.instance_id not in self._ownerships]
         claims = await asyncio.gather(*(examine(self._nodes.store(node), self._keys()) for node in unexamined))
         silent_ids = []

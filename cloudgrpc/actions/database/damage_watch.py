@@ -1,7 +1,7 @@
-"""Warn that the database is damaged, from the first error that says so until a full check passes.
+"""Warn that the database is damaged, from the first corruption error until a full integrity check passes.
 
-Most queries never touch a damaged page, so a single error must be enough for an alert. It's recorded in a file, which
-survives a restart and doesn't need the database.
+Most queries never touch a damaged page, so a single error must be enough to raise an alert. The error is recorded in a
+file, which survives restarts and doesn't depend on the database.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 RECORD = "database-damaged"
 
-# A damaged database is checked again this often, and at each start, because the admin may have replaced it.
+# How often a damaged database is rechecked, in case the admin has replaced it. It's also checked at each startup.
 RECHECK_S = 3600.0
 
 

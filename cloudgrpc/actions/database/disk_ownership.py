@@ -1,7 +1,7 @@
-"""Tell this installation's disks from those of another one, by whether our keys open the backups on them.
+"""Tell this installation's disks apart from others by checking whether our keys decrypt their backups.
 
-A disk's cluster ID can't decide that, because the right ID was lost with the database. The keys come from the recovery
-code or kit.
+A disk's cluster ID is no help, because the correct ID was lost along with the database. The keys come from the recovery
+code or recovery kit.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.base import ChunkStore
 
-# How many of the newest files of each kind are tried. An outdated kit may open only the older ones.
+# How many of the newest files of each kind to try. An outdated recovery kit may only decrypt the older ones.
 MAX_FILES = 50
 
 
@@ -33,12 +33,12 @@ class Ownership(IntEnum):
 
 class DiskClaim(NamedTuple):
     ownership: Ownership
-    # The name of the newest file that our keys open.
+    # The name of the newest file that our keys can decrypt.
     newest_name: str = ""
 
 
 async def examine(store: ChunkStore, keys: Sequence[bytes]) -> DiskClaim | None:
-    """Return whose backups a disk has, or None if it doesn't respond."""
+    """Return who owns the backups on a disk, or None if it doesn't respond."""
     candidates = []
     for prefix in (BACKUPS, SEGMENTS):
         pieces = await pieces_on(store, prefix)

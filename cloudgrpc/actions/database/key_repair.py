@@ -1,7 +1,7 @@
-"""Replace damaged keys with their good copies from earlier restore points, in a backup or in the live database.
+"""Replace damaged keys, in a backup or the live database, with good copies from earlier restore points.
 
-The change log copies a damaged key like any other change. But the full backups and the earlier segments on the nodes
-still have the key as it was.
+The change log ships a damaged key like any other change, but the full backups and earlier segments on the nodes still
+have the original.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ log = logging.getLogger(__name__)
 
 
 class BackupKeyRepair:
-    """Repairs the keys in a backup on its way to a restore or an export."""
+    """Repairs the keys in a backup before it's restored or exported."""
 
     def __init__(self, reader: BackupReader, keyring: Keyring) -> None:
         self._reader = reader
@@ -40,7 +40,10 @@ class BackupKeyRepair:
         self.repaired_count = 0
 
     async def repaired(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
-        """Yield the backup again. A key without a good copy stays as it is. Raises: BackupUnreadable, LocalFile."""
+        """Yield the backup with its keys repaired. Keys with no good copy are left unchanged.
+
+        Raises: BackupUnreadable, LocalFile.
+        """
         with spool.opened(self._reader.folder) as file:
             await spool.receive(file, pieces)
             check = await in_thread(lambda: KeyCheck(self._keyring, keys_in(parts_of(file))))
@@ -62,20 +65,20 @@ class LiveKeyRepair:
         self._db = database
         self._reader = reader
         self._unrepaired: list[StoredKey] = []
-        # The nodes that were searched for those keys in vain.
+        # The nodes that have already been searched for the unrepaired keys, without success.
         self._searched_ids: set[str] = set()
         self._has_run = False
 
     async def run(self, *, with_files: bool) -> int:
-        """Check the keys of all accounts, and return how many keys were replaced.
+        """Check all account keys, and return how many keys were replaced.
 
-        `with_files` adds those of the files, which takes much longer.
+        `with_files` also checks the file keys, which takes much longer.
         """
-        # The warning about a file's key must come back after a restart.
+        # Always check file keys on the first run, so that any warning about them reappears after a restart.
         with_files = with_files or not self._has_run
         check = await self._db.read(stored_keys.check, with_files=with_files)
         if (check.unrepaired or self._unrepaired) and not with_files:
-            # A replacement for an account's key is verified with the keys of its files.
+            # A replacement account key is verified against the account's file keys.
             check = await self._db.read(stored_keys.check, with_files=True)
         if check.unrepaired:
             node_ids = {store.name for store, _ in await self._reader.bases.listings()}
@@ -90,7 +93,7 @@ class LiveKeyRepair:
         return len(check.replacements)
 
     def has_searched_in_vain(self, holders: Iterable[set[str]]) -> bool:
-        """Return whether keys are still damaged after a search of every backup. `holders` has each backup's nodes."""
+        """Return whether keys are still damaged after searching every backup. `holders` lists each one's nodes."""
         return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
 
     async def concerns(self) -> list[Concern]:

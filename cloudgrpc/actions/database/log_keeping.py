@@ -1,8 +1,8 @@
-"""Keep the backups and the change log on the nodes whole, short and replicated (anti-entropy and compaction).
+"""Keep the backups and change log on the nodes complete, compact and replicated (anti-entropy and compaction).
 
-A whole backup may serve for months, while nodes die, join and miss segments. So the nodes' lists are compared with the
-database now and then. Each step can be repeated, and nothing is deleted before its replacement is stored.
-The files of other timelines are deleted only when those have expired.
+A full backup may stay in use for months, while nodes fail, join and miss segments. So the nodes' listings are
+periodically compared with the database. Every step is idempotent, and nothing is deleted until its replacement is
+stored. Files from other timelines are only deleted once those timelines have expired.
 """
 
 from __future__ import annotations
@@ -40,18 +40,18 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# While the log grows, or a comparison has not succeeded, the nodes are compared once in this many rounds.
+# Runs between comparisons with the nodes, while the log is growing or the last comparison didn't succeed.
 BUSY_ROUNDS = 6
 
-# The nodes of an unchanged drive are compared this often, unless all their disks rest.
+# The comparison interval when nothing has changed. The comparison is skipped if all the nodes' disks are spun down.
 IDLE_S = 3600.0
 
-# A node that does not answer gets this long to return, as after a restart, before others take over its files.
+# How long an unresponsive node has to come back (after a restart, for example) before other nodes take over its files.
 SETTLING_S = 60.0
 
 
 class LogKeeper:
-    """`way_back_at` is as for `LogShipper`."""
+    """Maintains the backups and change log on the nodes. See `LogShipper` for `way_back_at`."""
 
     def __init__(
         self,
@@ -72,9 +72,9 @@ class LogKeeper:
         self._every_us = int(settings.backup_s * SECOND_US)
         self._grace_us = int(settings.grace_s * SECOND_US)
         self._way_back_at = way_back_at
-        # This names the whole backup whose log has become larger than the backup itself.
+        # The name of the full backup whose log has grown larger than the backup itself.
         self.outgrown_name = ""
-        # No merged segment is deleted while somebody else holds this lock.
+        # Hold this lock to prevent merged segments from being deleted.
         self.merging = asyncio.Lock()
         self._compared_facts: tuple[object, ...] = ()
         self._compared_position = ""
@@ -109,11 +109,11 @@ class LogKeeper:
             self._compared_position = series.log.position
 
     def compare_soon(self) -> None:
-        """Compare the nodes in the next round, because one of them has lost a piece."""
+        """Compare the nodes on the next run, because one of them has lost a piece."""
         self._compared_facts = ()
 
     async def thin(self) -> None:
-        """Forget the moments that are no longer kept, and delete the files that only they have needed."""
+        """Drop the restore points that are no longer retained, and delete the files that only they needed."""
         found = await self._timelines.compare()
         if await self._db.read(restore_mode.is_restored):
             return
@@ -134,11 +134,11 @@ class LogKeeper:
             return is_ours_to_delete(name) and serial_of(name) <= oldest_serial
 
         protection = await self._timelines.protection(found)
-        # An abandoned timeline may be the only good backup until this one has its own.
+        # An abandoned timeline may be the only good backup until the current timeline has one.
         expired = protection.expired if series.is_logged and not series.failure else set()
 
         def unless_protected(is_needless: Callable[[str], bool]) -> Callable[[str, str], bool]:
-            # A node that wasn't compared may have a timeline that nobody knows of yet.
+            # A node that wasn't compared may have a timeline that we don't know about yet.
             return lambda name, node_id: (
                 node_id in found.answered and name not in protection.kept and (name in expired or is_needless(name))
             )
@@ -155,8 +155,8 @@ class LogKeeper:
         return series, node_backups.plan_thinning(series, self._every_us, self._grace_us)
 
     async def _compare(self) -> bool:
-        """Compare the nodes with the database, and mend what differs. Return whether nothing is left to do."""
-        # The database is read first, so the nodes already have all that it names.
+        """Compare the nodes with the database and repair any differences. Return True if there's nothing left to do."""
+        # Read the database first, so that everything it refers to is already on the nodes.
         series = await self._db.read(node_backups.series)
         found = await self._timelines.compare()
         if await self._db.read(restore_mode.is_read_only):
@@ -179,7 +179,7 @@ class LogKeeper:
         return is_done
 
     async def _replicate(self, series: Series, row: NodeBackup, bases: Listing, segments: Listing) -> bool:
-        """Give the newest whole backup and its log to the nodes that should have them. Return whether all do."""
+        """Copy the newest full backup and its log to the target nodes. Return whether they all have a complete copy."""
         if await self._is_settling(set(row.node_ids.split(",")), bases.answered & segments.answered):
             return False
         base = next((file for file in bases.files if file.name == row.name), None)
@@ -211,14 +211,14 @@ class LogKeeper:
         return all(node.node_id in complete_ids for node in targets)
 
     async def _is_settling(self, holder_ids: set[str], answered_ids: set[str]) -> bool:
-        """Return whether no node answers, or a holder has been silent for so short a time that it may be restarting."""
+        """Return whether no nodes respond, or one with the backup went silent so recently that it may be restarting."""
         now_s = clock.monotonic()
         silent_ids = (holder_ids & (await self._nodes.view()).keys()) - answered_ids
         self._silent_since_s = {node_id: self._silent_since_s.get(node_id, now_s) for node_id in silent_ids}
         return not answered_ids or any(now_s - since_s < SETTLING_S for since_s in self._silent_since_s.values())
 
     async def _merge(self, chosen: Sequence[SealedFile], series: Series, segments: Listing) -> None:
-        """Store one segment with the effect of these consecutive ones. Its name sorts with that of the last."""
+        """Merge these consecutive segments and store the result, under a name that sorts next to the last one."""
         last = chosen[-1]
         taken_names = {last.end, *(file.name for file in segments.files)}
         name = last.end
@@ -231,14 +231,17 @@ class LogKeeper:
             await self._store.spread(self._store.segments, name, manifest, file, ranked)
 
     async def _delete_merged(self, series: Series, found: Found) -> None:
-        """Delete the segments that a merged one spans: where that lies, and everywhere once it has all its copies."""
+        """Delete the segments that a merged segment replaces.
+
+        They're deleted from each node that has the merged segment, and from all nodes once it's fully replicated.
+        """
         segments = found.segments
         in_use = [segment for run in _runs(series, segments.files) for segment in run]
         replacements = {other.name: one for one in in_use for other in segments.files if replaces(one, other)}
         if not replacements:
             return
         copies = await self._store.copies()
-        # A segment of another timeline can lie between the same names, without being part of the merged one.
+        # A segment from another timeline can fall within the same name range without being part of the merged segment.
         protection = await self._timelines.protection(found)
         for name in protection.kept | protection.expired:
             replacements.pop(name, None)
@@ -252,10 +255,10 @@ class LogKeeper:
 
 
 def _needs_new_end(series: Series, latest: str) -> bool:
-    """Return whether a segment must be written although no change may ask for one.
+    """Return whether a segment must be written even if there are no changes to ship.
 
-    A recovery takes `latest`, the greatest position on the nodes. That is not the true end after a failover, or if a
-    gateway has lost the race for a segment and died.
+    Recovery uses `latest`, the highest position on the nodes. That isn't the real end of the log after a failover, or
+    if a gateway lost the race for a segment and then died.
     """
     if latest > series.log.last_name or series.has_abandoned_segment:
         return True
@@ -263,13 +266,13 @@ def _needs_new_end(series: Series, latest: str) -> bool:
 
 
 def _runs(series: Series, segments: Sequence[SealedFile]) -> list[list[SealedFile]]:
-    """Return the segments between each two neighbouring positions that must stay restorable."""
+    """Return the segments between each pair of adjacent positions that must stay restorable."""
     pinned = {series.log.position, *(position for row in series.moments for position in (row.log_start, row.log_end))}
     return [paths_from(start, segments).get(end, []) for start, end in pairwise(sorted(pinned - {""}))]
 
 
 def _give_up(base_name: str) -> None:
-    """End a chain that the nodes have lost a part of, unless a newer whole backup has made that part needless."""
+    """End a log chain that's partly missing from the nodes, unless a newer full backup has made that part obsolete."""
     change_log.locked_state()
     series = node_backups.series()
     if series.is_logged and series.base and series.base.name == base_name:

@@ -1,6 +1,6 @@
-"""Send each committed change of the metadata to the nodes within seconds (log shipping).
+"""Send each committed metadata change to the nodes within seconds (log shipping).
 
-Triggers mark the changed rows, and each round writes them as one segment. Requests do not wait for this, unless they
+Triggers mark the changed rows, and each run writes them out as one segment. Requests don't wait for this unless they
 call `hurry`.
 """
 
@@ -32,23 +32,26 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A caller of `hurry` waits this long for the nodes.
+# How long `hurry` waits for the nodes.
 HURRY_TIMEOUT_S = 3.0
 
-# Repeated marks are dropped whenever their number has doubled, and has grown by this many more.
+# Marks are deduplicated whenever their count has doubled and then grown by this margin.
 REPEATED_MARKS = 1_000
 
-# This many marked rows are sent even if none is urgent, such as the events of a year in which people only read.
+# Above this many marked rows, a segment is sent even if none is urgent, for example after a year of events from
+# read-only use.
 MAX_QUIET_MARKS = 20_000
 
-# With more marked rows than this that cannot be sent, the log gives way to a whole backup. They take about 15 MB.
+# If more marked rows than this can't be sent, the log is dropped in favour of a full backup. That many marks take about
+# 15 MB.
 MAX_MARKS = 200_000
 
 
 class LogShipper:
-    """`way_back_at` returns the moment to which `upgrade --back` would restore the drive, or None. It may block.
+    """Ships the change log to the nodes.
 
-    With `is_on_trial`, rounds send nothing, because `upgrade` may still discard the database.
+    `way_back_at` returns the point in time that `upgrade --back` would restore the server to, or None. It may block.
+    With `is_on_trial`, runs don't send anything, because `upgrade` may still discard the database.
     """
 
     def __init__(
@@ -73,11 +76,11 @@ class LogShipper:
         self._way_back_at = way_back_at
         self._lock = asyncio.Lock()
         self._hurried_rounds: set[asyncio.Task[None]] = set()
-        # This many marks were left when the repeated ones were last dropped.
+        # The number of marks left after the last deduplication.
         self._distinct_marks = 0
 
     async def round(self) -> None:
-        """Write a segment if something has changed. A failure is recorded, and the next round tries again."""
+        """Write a segment if anything has changed. Failures are recorded, and retried on the next run."""
         if not self._every_us or self._is_on_trial:
             return
         async with self._lock:
@@ -94,10 +97,10 @@ class LogShipper:
                 self._distinct_marks = await self._db.run(change_log.bound_marks, MAX_MARKS)
 
     async def hurry(self, timeout_s: float = HURRY_TIMEOUT_S) -> None:
-        """Run a round now, and wait a moment for it. A voucher needs this, as no other system knows of it."""
+        """Ship changes now, and wait briefly. Vouchers need this, because no other system has a record of them."""
 
         async def run_round() -> None:
-            # Only the database can fail here, which reports that itself.
+            # Only the database can fail here, and it reports its own errors.
             with suppress(CloudError):
                 await self.round()
 
@@ -112,12 +115,12 @@ class LogShipper:
         await asyncio.gather(*self._hurried_rounds, return_exceptions=True)
 
     async def force(self, after: str = "") -> None:
-        """Write a segment even without changes, with a position beyond `after`. Raises as `BackupStore.spread`."""
+        """Write a segment positioned beyond `after`, even if nothing has changed. Raises as `BackupStore.spread`."""
         async with self._lock:
             await self._ship(after, is_forced=True)
 
     async def settled_series(self) -> node_backups.Series:
-        """Return the state of the series at a moment when this gateway writes no segment."""
+        """Return the state of the backup series, read while this gateway isn't writing a segment."""
         async with self._lock:
             return await self._db.read(node_backups.series)
 
@@ -128,7 +131,7 @@ class LogShipper:
             await self._db.run(change_log.note_failure, str(error))
 
     async def held(self) -> list[str]:
-        """Return the moments whose chunks are all kept, and will be for another interval."""
+        """Return the restore points that still have all their chunks and will keep them for another interval."""
         return await self._db.read(node_backups.intact_names, self._grace_us - min(self._every_us, self._grace_us // 2))
 
     async def manifest_of(self, made: Made) -> Manifest:
@@ -139,19 +142,20 @@ class LogShipper:
     async def _ship(self, after: str = "", *, is_forced: bool = False) -> None:
         await self._timelines.wait_for_first_check()
         await self._timelines.check()
-        # After another gateway was faster, a further segment makes sure that the stray one is not taken for the end.
+        # If another gateway wins the race, write another segment so that our stray one isn't mistaken for the end of
+        # the log.
         while not await self._try_segment(after, is_forced=is_forced):
             log.debug("another gateway has appended to the change log")
 
     async def _try_segment(self, after: str, *, is_forced: bool) -> bool:
-        """Write the next segment, unless the chain has ended. Return False if another gateway has gone on meanwhile."""
+        """Write the next segment, unless the chain has ended. Return False if another gateway got there first."""
         series = await self._db.read(node_backups.series)
         if not series.log.position or (not is_forced and await self._db.read(restore_mode.is_read_only)):
             return True
         ranked = await self._store.ranked(series.node_ids)
         with spool.opened(self._store.folder) as file:
             written = await self._db.read(change_marks.write_segment, file, __version__)
-            # The name is given after the snapshot, so a standby that knows the name has every change in the segment.
+            # The name is assigned after the snapshot, so a standby that knows the name has every change in the segment.
             begun = await self._db.run(_begin_segment, written.start, self._writer, self._every_us, after)
             if begun is None:
                 return False
@@ -171,7 +175,9 @@ class LogShipper:
         return has_advanced
 
     async def _write_journal(self, name: str, ranked: list[NodeState]) -> None:
-        """While the drive can go back to a release that cannot read the log, write the journal that it replays."""
+        """While a downgrade to a release that can't read the log is possible, write the journal that it would
+        replay.
+        """
         since_at = await asyncio.to_thread(self._way_back_at)
         if since_at is None:
             return
@@ -182,7 +188,7 @@ class LogShipper:
 
 
 def _waiting() -> tuple[bool, bool, int]:
-    """Return whether the log may go on, whether a mark is urgent, and how many marks there are."""
+    """Return whether the log can be appended to, whether any mark is urgent, and the number of marks."""
     is_open = bool(change_log.state().position) and not restore_mode.is_read_only()
     return is_open, change_marks.has_urgent(), change_marks.count()
 
@@ -190,7 +196,7 @@ def _waiting() -> tuple[bool, bool, int]:
 def _begin_segment(
     start: str, writer: change_log.Writer, every_us: int, after: str
 ) -> tuple[LogPoint, list[str]] | None:
-    """Return the end of a new segment and the earlier positions that stay restorable, or None if the log has moved."""
+    """Return a new segment's end and the earlier positions that stay restorable, or None if the log has moved on."""
     if not start or change_log.locked_state().position != start:
         return None
     point = change_log.new_point(writer, after)

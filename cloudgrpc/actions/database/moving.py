@@ -1,7 +1,8 @@
-"""Hand the drive over to another server, and learn from the nodes whether another one has taken it over.
+"""Hand the cluster over to another server, and detect through the nodes when another server has taken over.
 
-An old and a new server share no database, but they share the nodes. So each server stores its generation there as a
-signed mark, which works as a fencing token. A server that finds the mark of a later generation stops all changes.
+The old and new servers don't share a database, but they do share the nodes. Each server stores its generation on the
+nodes as a signed mark, which acts as a fencing token. A server that finds a mark from a later generation stops
+accepting changes.
 """
 
 from __future__ import annotations
@@ -28,37 +29,37 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-# A look at the nodes counts as recent for this long.
+# How long the result of checking the nodes is cached.
 LOOK_S = 4.0
 
-# A look waits this long for the nodes. The answers of slower nodes are still handled when they arrive.
+# How long a check waits for the nodes. Slower responses are still handled when they arrive.
 PATIENCE_S = 0.5
 
-# A node that reports no change is still asked this often, in case a new mark and a deletion cancel out in its figures.
+# How often to check a node that reports no changes, in case a new mark and a deletion cancel out in its statistics.
 UNCHANGED_LOOK_S = 900.0
 
-# After this many intervals without a heartbeat, a node may be sending them to another server.
+# A node that has missed this many heartbeats may be sending them to another server.
 LATE_HEARTBEATS = 2
 
-# At most this many marks are read from a node. Each restore leaves one.
+# The maximum number of marks to read from a node. Each restore leaves one.
 MAX_MARKS = 100
 
-# This is the highest chunk ID below those of the marks. A list of the IDs after it begins with the marks.
+# The highest chunk ID below the marks, so that a listing after this ID starts with the marks.
 BEFORE_MARKS = f"{int(MARKS, 16) - 1:x}".ljust(32, "f")
 
 
 @dataclass(frozen=True)
 class _Look:
-    """A completed look at a node's marks: when it began, and what was known of the node and the drive by then."""
+    """A completed check of a node's marks: its start time, and the state of the node and cluster at that time."""
 
     began_s: float
     facts: tuple[object, ...]
 
 
 class Moving:
-    """Stops and resumes the drive, and watches the marks on the nodes.
+    """Stops and resumes the server, and watches the marks on the nodes.
 
-    `keys` returns the keys that sign marks, with the current one first, as for `BackupStore`.
+    `keys` returns the keys that sign marks, current key first, as for `BackupStore`.
     """
 
     def __init__(
@@ -80,7 +81,10 @@ class Moving:
         self._looked = Cached(self.look, LOOK_S, initial=None)
 
     async def stop(self, operator: Operator) -> str:
-        """Stop all changes, and return the name of the last backup. Raises: DriveReplaced; as `NodeBackups.make`."""
+        """Stop accepting changes, and return the final backup's name.
+
+        Raises: DriveReplaced; as `NodeBackups.make`.
+        """
         async with self._lock:
             name = await self._db.run(moving.stop, operator.name)
             self._mode.forget()
@@ -100,7 +104,7 @@ class Moving:
             if state.is_replaced and not force:
                 raise DriveReplaced
 
-            # A newer backup supersedes the one for the move, so that no server can take over from that one any more.
+            # A newer backup supersedes the one made for the move, so that no server can use it to take over any more.
             await self._db.run(moving.note_last_backup, "")
             try:
                 await self._backups.make(is_stopped=True)
@@ -111,14 +115,14 @@ class Moving:
             self._mode.forget()
 
     async def is_paused(self) -> bool:
-        """Return `RestoreMode.is_paused`, after making sure by a recent look that no other server has taken over."""
+        """Return `RestoreMode.is_paused`, after making sure there was a recent check for a takeover."""
         await self._looked.get()
         return await self._mode.is_paused()
 
     async def look(self, patience_s: float = PATIENCE_S) -> None:
-        """Compare generations with the nodes that may have a new mark.
+        """Compare generations with any nodes that may have a new mark.
 
-        A mark is stored like a chunk, so it changes the figures in its node's heartbeats. An idle node is not asked.
+        A mark is stored like a chunk, so it changes the statistics in the node's heartbeats. Idle nodes aren't queried.
         """
         self._looks = {node_id: task for node_id, task in self._looks.items() if not task.done()}
         view = await self._nodes.view()
@@ -143,9 +147,9 @@ class Moving:
     async def _look_at(self, node: NodeState, look: _Look) -> None:
         """Read a node's marks.
 
-        Stop if they show a later generation, and leave this drive's mark if the node lacks it.
+        Stop the server if they show a later generation. Store this server's mark if the node doesn't have it.
         """
-        # If the node or the database fails, the next look tries again.
+        # If the node or the database fails, the next check retries.
         with suppress(CloudError):
             store = self._nodes.store(node)
             chunk_ids = await store.page(BEFORE_MARKS, MAX_MARKS)
@@ -157,7 +161,7 @@ class Moving:
                 await self._db.run(moving.hear, marked_generation)
                 self._mode.forget()
             elif marked_generation < state.generation and state.restored_at is None:
-                # The chunk's ID carries the generation and its signature, so the content does not matter.
+                # The generation and its signature are in the chunk ID, so the content doesn't matter.
                 own_mark_id = mark_id(state.generation, state.cluster_id, keys[0])
                 await store.put(Chunk.of_parts(own_mark_id, [b"mark"]))
             self._last_looks[node.node_id] = look

@@ -1,4 +1,4 @@
-"""Give unique names to the entries of a backup on its way to a restore or an export."""
+"""Rename entries with duplicate names in a backup before it's restored or exported."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Make the whole backups that the change log follows, try a restore now and then, and warn when the nodes lag."""
+"""Create the full backups that the change log builds on, run periodic test restores, and warn when the nodes lag."""
 
 from __future__ import annotations
 
@@ -35,33 +35,35 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.node_backups import Series
     from cloudgrpc.meta.db import Database
 
-    # A trial raises BackupUnreadable if the backup cannot be restored. It returns a description of any damaged keys.
+    # A test restore. It raises BackupUnreadable if the backup can't be restored, and returns a description of any
+    # damaged keys.
     Trial = Callable[[AsyncIterator[bytes]], Awaitable[str]]
 
-# Exponential backoff: the pause after a failed backup doubles from the first of these to the second.
+# The initial and maximum delay for exponential backoff after a failed backup. The delay doubles each time.
 FIRST_RETRY_S = 2.0
 LAST_RETRY_S = 300.0
 
-# To spare the nodes' lines, a failed backup is also followed by a pause of this many times its duration.
+# To limit the load on the nodes' connections, the delay after a failed backup is at least this multiple of its
+# duration.
 REST_FACTOR = 5
 
-# No trial runs for this long after the gateway's start, so that the nodes are back and people are served first.
+# The delay between gateway startup and the first test restore, so that nodes can reconnect and users are served first.
 FIRST_TRIAL_S = 600.0
 
-# Each new full backup is tested. After that, a drive that has changed is tested after this many intervals, and an
-# unchanged one after `retention.INTERVALS`.
+# Every new full backup is tested. After that, it's retested after this many intervals if anything has changed, or after
+# `retention.INTERVALS` if not.
 TRIED_EVERY = 24
 
-# Operators are warned when changes could not be sent for the first time, or are still on their way after the second.
+# Admins are warned when changes have failed to send for `FAILING_US`, or are still being sent after `SLOW_US`.
 FAILING_US = MINUTE_US
 SLOW_US = 15 * MINUTE_US
 
-# A whole backup that is due counts as missing after this many intervals.
+# The number of intervals after which an overdue full backup counts as missing.
 OLD_AFTER = 6
 
 
 class NodeBackups:
-    """`trial` restores a backup somewhere else."""
+    """Creates and tests the full backups on the nodes. `trial` restores a backup to a separate location."""
 
     def __init__(
         self,
@@ -96,13 +98,13 @@ class NodeBackups:
         self._retry_s = FIRST_RETRY_S
 
     async def round(self) -> None:
-        """Check the accounts' keys, and make a full backup or test a restore, if these are due."""
+        """Check account keys, and create a full backup or run a test restore, if any of these is due."""
         if not self._every_us or clock.monotonic() < self._rest_until_s or not await self._nodes.view():
             return
         if self._db.damage:
             return
         async with self._lock:
-            # Merges drop the earlier values of a row, so a good key doesn't stay on the nodes for long.
+            # Merging drops a row's earlier values, so the good copy of a key doesn't stay on the nodes for long.
             if clock.monotonic() >= self._key_check_s:
                 self._key_check_s = clock.monotonic() + self._every_us / SECOND_US
                 await self._key_repair.run(with_files=False)
@@ -113,10 +115,10 @@ class NodeBackups:
                 await self._try(series.base.name)
 
     async def make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
-        """Make a whole backup now, and return its name. It is tried if it is the first, or follows a failure.
+        """Create a full backup now and return its name. Test it if it's the first one or follows a failure.
 
-        `is_stopped` allows the backup although the drive is stopped for a move. `is_last` marks it as the one from
-        which the new server takes over.
+        `is_stopped` allows the backup even though the server is stopped for a move. `is_last` marks it as the backup
+        that the new server takes over from.
 
         Raises: DriveRestored, DriveMoving, NodesTooFew, PoolFull, LocalFile, BackupUnreadable.
         """
@@ -131,14 +133,14 @@ class NodeBackups:
         return await self._store.find()
 
     async def intact(self, found: Found) -> set[str]:
-        """Return the names of the moments that still have all their chunks."""
+        """Return the names of the restore points that still have all their chunks."""
         series = await self._db.read(node_backups.series)
         if series.base or not found.backups:
             held = {*await self._shipper.held(), *await self._db.read(abandoned_timelines.intact_names)}
             if series.is_logged and not series.log.failure:
                 held.add(series.log.position)
         else:
-            # The database is lost, but each manifest lists the moments that were whole at its time.
+            # The database is lost, but each manifest lists the restore points that were intact when it was written.
             newest = found.backups[0]
             journals = await self._store.journals.find()
             manifests = [newest.manifest, *(file.manifest for file in journals.files)]
@@ -150,7 +152,9 @@ class NodeBackups:
         return [*await self._delays(), *(BackupForged(node_id=node_id) for node_id in self._store.suspects)]
 
     async def _delays(self) -> list[Concern]:
-        """Return a warning if the last backup failed, or if the nodes lag. Only this gateway's running time counts."""
+        """Return a warning if the last backup failed or the nodes are lagging. Lag is capped at the gateway's
+        uptime.
+        """
         series = await self._db.read(node_backups.series)
         if series.failure:
             return [BackupFailed(error=series.failure)]
@@ -171,9 +175,11 @@ class NodeBackups:
             return True
         has_interval_passed = abs(series.read_at - base.began_at) >= self._every_us
         if series.failure:
-            # A fault that a new backup has not mended, such as a disk too small for trials, must not fill the lines.
+            # Don't saturate the network over a problem that a new backup didn't fix, such as a disk too small for test
+            # restores.
             return has_interval_passed or not series.has_failed_two_trials
-        # The terms promise that deleted data leaves the backups, and only a new whole one lets the old one go.
+        # The terms of service promise that deleted data is removed from backups, and the old full backup can only be
+        # deleted once there's a new one.
         if base.erased_at and series.read_at - base.erased_at >= retention.INTERVALS_AFTER_ERASURE * self._every_us:
             return True
         return base.name == self._keeper.outgrown_name and has_interval_passed
@@ -197,7 +203,7 @@ class NodeBackups:
         return any(view[node_id].is_online for node_id in series.node_ids & view.keys())
 
     async def _make_due(self, series: Series) -> None:
-        """Make the backup that is due, once a node takes data, and pause after a failure."""
+        """Create the backup that's due, as soon as a node accepts data. Back off after a failure."""
         try:
             await self._store.ranked(series.node_ids)
         except NodesTooFew as error:
@@ -211,7 +217,7 @@ class NodeBackups:
             if series.base and series.base.failure:
                 await self._try(name)
         except (DriveMoving, DriveRestored):
-            # The drive has become read-only since this round began, so no backup is due any more.
+            # The server became read-only during this run, so the backup is no longer due.
             return
         except CloudError:
             self._rest_until_s = clock.monotonic() + max(self._retry_s, REST_FACTOR * (clock.monotonic() - began_s))
@@ -220,10 +226,10 @@ class NodeBackups:
         self._retry_s = FIRST_RETRY_S
 
     async def _make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
-        # The start could not create the triggers if the disk was full.
+        # Creating the triggers at startup may have failed because the disk was full.
         await self._db.run(change_log.set_marking, is_on=bool(self._every_us))
         await self._key_repair.run(with_files=True)
-        # What has changed so far belongs to the log of the earlier backup, and leaves the nodes with that.
+        # Changes so far belong in the previous backup's log, so that they're deleted from the nodes along with it.
         await self._shipper.round()
         last_name = await self._last_name()
         attempt = await self._db.run(
@@ -239,12 +245,12 @@ class NodeBackups:
         return str(attempt.name)
 
     async def _last_name(self) -> str:
-        """Return the greatest name on the nodes. An earlier server may have given it by a clock that was ahead."""
+        """Return the highest name on the nodes. It may come from an earlier server whose clock was ahead."""
         found = await self._timelines.compare()
         return max((file.name for file in (*found.bases.files, *found.segments.files)), default="")
 
     async def _write(self, attempt: NodeBackup, *, is_last: bool) -> None:
-        """Write a whole backup onto the nodes. The log goes on meanwhile, because this may take hours."""
+        """Write a full backup to the nodes. This can take hours, so log shipping continues in the meantime."""
         series = await self._db.read(node_backups.series)
         history = await self._db.read(change_log.history_of, series.log)
         ranked = await self._store.ranked(series.node_ids)
@@ -255,7 +261,8 @@ class NodeBackups:
                 manifest.writer = self._writer.writer_id
                 manifest.history = history
                 if attempt.log_start:
-                    # A segment that was under way may be older than the snapshot. This one is certainly later.
+                    # A segment that was already in progress may predate the snapshot. This one is guaranteed to be
+                    # later.
                     await self._shipper.force()
                     manifest.log_start = attempt.log_start
                     manifest.log_end = await self._db.run(node_backups.note_log_end, attempt.name)
@@ -274,10 +281,10 @@ class NodeBackups:
         )
 
     async def _try(self, base_name: str) -> None:
-        """Restore this whole backup with all its log, as a trial. A failure makes a new backup due."""
+        """Run a test restore of this full backup and its entire log. If it fails, a new backup becomes due."""
         await self._db.run(node_backups.begin_trial)
         try:
-            # A merge would delete segments between the search and their reading.
+            # Otherwise a merge could delete segments after we find them but before we read them.
             async with self._keeper.merging:
                 found = await self.find()
                 base = found.named(base_name).base
@@ -291,9 +298,10 @@ class NodeBackups:
         await self._db.run(node_backups.note_tried)
 
     async def _check_beyond_repair(self, key_damage: str) -> None:
-        """Fail the test, unless the database has damaged keys of which no backup has a good copy.
+        """Fail the test, unless the database has damaged keys with no good copy in any backup.
 
-        Such keys have their own warning. Neither a new backup nor keeping the old ones would bring them back.
+        Those keys have their own warning. Neither creating a new backup nor keeping the old ones would recover them.
+
         Raises: BackupUnreadable.
         """
         repaired_count = await self._key_repair.run(with_files=True)

@@ -1,7 +1,7 @@
-"""Verify and repair one node's copies of the backups and the change log, as the last part of its scrub pass.
+"""Verify and repair a node's copies of the backups and change log, as the last step of its scrub pass.
 
-No table has the checksums of these pieces, so the node can't verify them alone. The gateway reads them back and
-decrypts them, which also works with the nodes of earlier releases.
+No table stores checksums for these pieces, so the node can't verify them by itself. Instead the gateway reads them back
+and decrypts them, which also works with nodes running earlier releases.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ BATCH_BYTES = 8 << 20
 
 @dataclass
 class PieceBatch:
-    """The result of verifying some pieces. `bad` has the ID of each damaged one, with the reason."""
+    """The result of verifying a batch of pieces. `bad` lists each damaged piece's ID and the reason."""
 
     last_id: str
     bytes_read: int = 0
@@ -41,7 +41,10 @@ class PieceBatch:
 
 
 class PieceScrub:
-    """`on_loss` is called when a damaged piece has no good copy, so that a new backup replaces it."""
+    """Scrubs the backup pieces on a node.
+
+    `on_loss` is called when a damaged piece has no good copy, so that a new backup can replace it.
+    """
 
     def __init__(self, store: BackupStore, nodes: Nodes, keys: Keys, on_loss: Callable[[], None]) -> None:
         self._store = store
@@ -81,12 +84,12 @@ class PieceScrub:
             batch.bytes_read += len(chunk.data)
             await unseal(piece, chunk, self._keys())
         except ChunkMissing:
-            # It was merged or has expired since it was listed.
+            # The piece was merged or expired after it was listed.
             return
         except (ChunkCorrupt, DiskFailed) as error:
             good_copy = await self._find_good_copy(piece, target)
             if chunk and not good_copy:
-                # It matches its checksum, so it may be intact but sealed with a master key that was removed.
+                # The checksum matches, so the piece may be intact but encrypted with a master key that was removed.
                 return
             batch.bad.append((piece.chunk_id, f"found by scrubbing: {error.code}"))
             if not good_copy:
@@ -107,9 +110,9 @@ class PieceScrub:
         return chunk
 
     async def _add_missing(self, node: NodeState, held_names: set[str]) -> None:
-        """Complete the restore points whose full backup this node has, where they have too few copies.
+        """Copy missing pieces of under-replicated restore points to this node, if it has their full backup.
 
-        A node sets a damaged piece aside whenever it reads one, so the piece may be gone before the scrub gets to it.
+        A node quarantines a damaged piece whenever it reads one, so the piece may be gone before the scrub reaches it.
         """
         store = self._store
         copies = await store.copies()

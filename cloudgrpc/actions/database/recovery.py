@@ -1,7 +1,7 @@
-"""Restore a drive, and keep the money and the revocations that the nodes know from after the restored moment.
+"""Restore a server, keeping any payments and revocations on the nodes that are newer than the restore point.
 
-An operator who goes back on purpose wants the earlier files, but must neither lose a payment nor bring back what was
-revoked. So those are taken from the end of each timeline, and from the journals that earlier releases have left.
+An admin who deliberately rolls back wants the earlier files, but mustn't lose a payment or bring back revoked access.
+So payments and revocations are taken from the end of each timeline, and from journals left by earlier releases.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class _Replay:
-    """A finished replay: for which restore it ran, and which nodes answered."""
+    """A completed replay: the restore it ran for, and the nodes that responded."""
 
     restored_at: int
     node_ids: set[str]
@@ -61,11 +61,11 @@ class Recovery:
         self._lock = asyncio.Lock()
         self._last_replay: _Replay | None = None
 
-        # For each restore, by its time, this says when the gateway stops waiting for further nodes.
+        # When the gateway stops waiting for more nodes, keyed by restore time.
         self._deadlines_s: dict[int, float] = {}
 
     async def restore_file(self, operator: Operator, pieces: AsyncIterator[bytes]) -> Restored:
-        """Restore an operator's own backup into this empty gateway. Raises as `Backups.restore`."""
+        """Restore a backup file supplied by an admin into this empty gateway. Raises as `Backups.restore`."""
         later = []
         if await self._db.read(restore_mode.awaits_backup):
             later = await self._read_before_restore(await self._store.find(), restored=None)
@@ -74,11 +74,13 @@ class Recovery:
     async def restore(
         self, operator: Operator, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
     ) -> Restored:
-        """Restore a moment from the nodes into this empty gateway.
+        """Restore this empty gateway from a restore point on the nodes.
 
-        Access keys come back only with a moment that is certainly the last: an earlier one has keys that were ended.
-        `is_move`: the operator names the last backup of a move, so nodes that do not answer have no later one.
-        `lost_ids`: the nodes that the admin has given up, so nothing later can come from them.
+        Access keys are only restored if the restore point is definitely the latest, since an earlier one may contain
+        revoked keys. `is_move` means that the admin has named the final backup of a move, so unresponsive nodes can't
+        have a later one. `lost_ids` lists the nodes that the admin has declared lost, so nothing later can come from
+        them.
+
         Raises: NoBackupFound, MoveOutdated, GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
         found = await self._store.find()
@@ -94,13 +96,13 @@ class Recovery:
         return await self._restore_by_any_way(operator, backup, later, with_keys=is_newest, is_move=is_move)
 
     async def restore_newer_state(self, operator: Operator) -> Restored:
-        """Replace the database of a read-only server with the newer state on the nodes, completely or not at all.
+        """Atomically replace a read-only server's database with the newer state on the nodes.
 
         Raises: NoNewerState, BackupUnreadable, LocalFile.
         """
         found = await self._store.find()
         await self._timelines.record(found)
-        # The access keys that were revoked on any timeline are then revoked in the restored state too.
+        # This ensures that access keys revoked on any timeline are also revoked in the restored state.
         await self._timelines.replay(found)
         row = await self._db.read(abandoned_timelines.alternative)
         if row is None or row.restore_name not in found.by_name:
@@ -112,7 +114,7 @@ class Recovery:
     async def _restore_by_any_way(
         self, operator: Operator, backup: StoredBackup, later: list[Records], **options: bool
     ) -> Restored:
-        """Try each full backup that leads to this restore point, first as it is and then with unique names."""
+        """Try each full backup that leads to this restore point, first unchanged, then with duplicate names fixed."""
         errors = []
         for read in (self._store.read, self._read_with_unique_names):
             for way in backup.ways:
@@ -138,16 +140,18 @@ class Recovery:
         point: LogPoint | None = None,
         **options: bool,
     ) -> Restored:
-        """Do as `Backups.restore`, but take any damaged encryption key from an earlier restore point."""
+        """Call `Backups.restore`, replacing any damaged encryption keys with copies from earlier restore points."""
         key_repair = BackupKeyRepair(self._store, sealing.keyring())
         restored = await self._backups.restore(operator, key_repair.repaired(pieces), later, point=point, **options)
         await self._db.run(stored_keys.note_repaired, key_repair.repaired_count)
         return restored
 
     async def replay(self) -> bool:
-        """After a restore, take over what the online nodes know. Return False while more nodes are worth waiting for.
+        """Replay payments and revocations from the online nodes after a restore.
 
-        The replay is repeated whenever other nodes are online, because each may have a later end of the log.
+        Return False while it's still worth waiting for more nodes. The replay runs again whenever the set of online
+        nodes changes, because any node may have a later end of the log.
+
         Raises: BackupUnreadable.
         """
         if not await self._db.read(restore_mode.is_restored):
@@ -168,26 +172,28 @@ class Recovery:
             return online_ids == set(nodes) or clock.monotonic() >= deadline_s
 
     async def _read_before_restore(self, found: Found, restored: StoredBackup | None) -> list[Records]:
-        """Return what the nodes know, so that the restore's own transaction can apply the revocations.
+        """Read the records on the nodes, so that the revocations can be applied inside the restore transaction.
 
-        A restore marks all nodes as offline, so `replay` could reach them only some seconds later. What cannot be read
-        now is left to `replay`, which reports it.
+        A restore marks all nodes as offline, so `replay` can't reach them until a few seconds later. Anything that
+        can't be read now is left for `replay` to report.
         """
         journals = _journals(await self._store.journals.find(), restored.moment if restored else None)
         timelines = [one for one in found.timelines if not (restored and restored.point.includes(one.point))]
         sources = [(file.made_at, partial(self._store.read_records, [file])) for file in journals]
         sources += [(one.made_at, partial(self._store.read_last_records, one)) for one in timelines]
         records = []
-        # The latest is first, as it may have removed a customer.
+        # Newest first, since the newest source may have removed a customer.
         for _, read in sorted(sources, key=lambda source: source[0], reverse=True):
             with suppress(BackupUnreadable):
                 records.append(await read())
         return records
 
     async def _replay(self, restored_moment: int) -> set[str]:
-        """Take over the money and the revocations of all sources, and return the nodes that answered.
+        """Replay payments and revocations from all sources, and return the nodes that responded.
 
-        An unreadable source raises an error only if nothing later has the same. Raises: BackupUnreadable.
+        An unreadable source is only an error if no later source has the same records.
+
+        Raises: BackupUnreadable.
         """
         found = await self._store.find()
         journals = await self._store.journals.find()
@@ -196,18 +202,20 @@ class Recovery:
         for file in _journals(journals, restored_moment):
             try:
                 records = await self._store.read_records([file])
-                # Revocations come first, because a buyer is found by an address that one of them may have changed.
+                # Replay revocations first, because customers are looked up by email address, which a revocation may
+                # change.
                 await self._db.run(revocation_replay.replay, records)
                 await self._db.run(money_replay.replay, records)
             except BackupUnreadable:
                 if file is journals.files[0]:
                     raise
         for timeline in found.timelines:
-            # Without a log, an unreadable backup may be why an older one was restored, and the journal has the money.
+            # If there's no log, the unreadable backup may be why an older one was restored, and the journal has the
+            # payments.
             if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
                 raise failures[timeline.point.position]
 
-        # This sorts before the names of all files from that second on.
+        # This sorts before the name of any file created in or after that second.
         restored_name = next_name("", restored_moment // SECOND_US, "")
         newest_known = max([restored_name, *(file.name for file in journals.files)])
         if any(name > newest_known for name in (*found.unreadable, *journals.unreadable)):
@@ -220,6 +228,6 @@ class Recovery:
 
 
 def _journals(journals: Listing, restored_moment: int | None) -> list[SealedFile]:
-    """Return the journals beside the restored moment, latest first."""
+    """Return all journals except the one made at the restore point, newest first."""
     others = [file for file in journals.files if file.made_at != restored_moment]
     return sorted(others, key=lambda file: file.made_at, reverse=True)

@@ -1,4 +1,4 @@
-"""Keep a drive that was restored from a backup read-only until an operator allows changes again."""
+"""Keep a server read-only after a restore until an admin allows changes again."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.restore_mode import Reconciliation
     from cloudgrpc.meta.db import Database
 
-# A gateway uses the state that it read last for this long, even if another gateway has changed it.
+# How long a gateway caches the read-only state, even if another gateway has changed it.
 KNOWN_S = 1.0
 
 
 class RestoreMode:
-    """Knows whether the drive is read-only, after a restore or for a move.
+    """Tracks whether the server is read-only, either after a restore or for a move.
 
-    `sells`: whether this gateway has a Campay account. If so, payments must be compared with Campay's records before
-    changes are allowed again. `grace_us`: how long other timelines stay on the nodes after that.
+    `sells` is whether this gateway has a Campay account. If so, payments must be reconciled with Campay's records
+    before changes are allowed again. `grace_us` is how long other timelines stay on the nodes after that.
     """
 
     def __init__(self, database: Database, *, sells: bool, grace_us: int) -> None:
@@ -33,7 +33,7 @@ class RestoreMode:
         self._is_read_only = Cached(partial(database.look, restore_mode.is_read_only), KNOWN_S, initial=False)
 
     async def check(self) -> None:
-        """Check that users' data may be changed. Raises: DriveRestored, DriveMoving."""
+        """Check that user data can be modified. Raises: DriveRestored, DriveMoving."""
         if await self._is_read_only.get():
             raise DriveMoving if await self.is_stopped() else DriveRestored
 
@@ -41,22 +41,25 @@ class RestoreMode:
         return await self._is_read_only.get() and await self._db.look(restore_mode.is_stopped)
 
     async def is_paused(self) -> bool:
-        """Read from the database whether the drive is read-only. If so, upkeep must not create or delete anything."""
+        """Query the database for whether the server is read-only. If so, maintenance mustn't create or delete
+        anything.
+        """
         return await self._is_read_only.refresh()
 
     def guard_changes(self, *, is_on: bool) -> None:
-        """Let each later transaction of this call fail once the drive has stopped, so that the last backup has all."""
+        """Make this request's later transactions fail once the server stops, so that the final backup is complete."""
         PRECONDITION.set(restore_mode.check_not_stopped if is_on else None)
 
     def forget(self) -> None:
-        """Read the state again at the next check, because it has just changed."""
+        """Invalidate the cached state, because it has just changed."""
         self._is_read_only.forget()
 
     async def reconcile(self, operator: Operator, *, is_opening: bool, force: bool) -> Reconciliation:
-        """Return how far nodes and payments were checked since the restore.
+        """Return the progress of checking nodes and payments since the restore.
 
-        `is_opening`: also allow changes again; `force`: allow them even if something was not checked yet.
-        Raises: NotRestored; NotReconciled if something was not checked and `force` is not set.
+        `is_opening` also allows changes again. `force` allows them even if some checks haven't finished.
+
+        Raises: NotRestored; NotReconciled if some checks haven't finished and `force` isn't set.
         """
         if not is_opening:
             return await self._db.read(restore_mode.reconciliation, sells=self._sells)

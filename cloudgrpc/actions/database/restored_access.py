@@ -1,4 +1,4 @@
-"""Let an operator list, suspend and resume the links, shares and accounts that a restore brought back."""
+"""Let an admin list, suspend and resume the links, shares and accounts that a restore brought back."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Review:
 async def review(
     database: Database, operator: Operator, selection: Selection, action: str, *, size: int, token: str
 ) -> Review:
-    """Run `action`, which is "suspend", "resume" or "" for none, and return the state after it.
+    """Run `action` ("suspend", "resume", or "" for none), and return the resulting state.
 
     Raises: NotRestored, UserUnknown, InvalidField.
     """

@@ -1,6 +1,7 @@
-"""Find and read the sealed files that the gateway keeps on the nodes: backups, segments of the log, and journals.
+"""Find and read the encrypted files that the gateway stores on the nodes: backups, log segments and journals.
 
-This needs no database. Only pieces that open with a key count, so no node can invent a file or hide another's copy.
+No database is needed. Only pieces that decrypt successfully count, so a node can't forge a file or hide another node's
+copy.
 """
 
 from __future__ import annotations
@@ -37,20 +38,21 @@ PAGE = 10_000
 # A node that lists more pages than this is broken.
 MAX_PAGES = 10
 
-# One node may list this many backups, although a series has about nine. Segments pile up while they cannot be merged.
+# The maximum number of backups that a node may list, although a series only has about nine. The segment limit is higher
+# because segments pile up while they can't be merged.
 MAX_BACKUPS = 50
 MAX_LISTED_SEGMENTS = 20_000
 
-# At most this many manifests are remembered of what was written to one node.
+# The maximum number of manifests cached per node when writing.
 MAX_REMEMBERED = 200
 
-# A node is asked for this many manifests at once, because each costs a round trip over somebody's home line.
+# How many manifests to request from a node concurrently. Each costs a round trip over someone's home connection.
 PROBES_AT_ONCE = 8
 
 
 @dataclass(frozen=True, eq=False)
 class SealedFile:
-    """A file of which the nodes have every piece. `pieces`: in order, each with the stores that list it."""
+    """A file whose pieces are all on the nodes. `pieces` maps each piece, in order, to the stores that list it."""
 
     name: str
     manifest: Manifest
@@ -93,9 +95,10 @@ class SealedFile:
 
 @dataclass(frozen=True)
 class Listing:
-    """The complete files of one kind, the newest first.
+    """The complete files of one kind, newest first.
 
-    `unreadable`: the names of those that have another key. `suspects`: the nodes with pieces that no gateway wrote.
+    `unreadable`: the names of files encrypted with a different key. `suspects`: nodes with pieces that no gateway
+    wrote.
     """
 
     files: list[SealedFile]
@@ -106,7 +109,10 @@ class Listing:
 
 @dataclass
 class _Group:
-    """What the nodes have under one name. `holders`: only those whose first piece opens; `closed_on`: the others."""
+    """The pieces stored on the nodes under one file name.
+
+    `holders` only includes nodes whose first piece could be decrypted. `closed_on` lists the others.
+    """
 
     manifest: Manifest | None = None
     holders: dict[Piece, list[ChunkStore]] = field(default_factory=lambda: defaultdict(list))
@@ -114,18 +120,18 @@ class _Group:
 
 
 class SealedFiles:
-    """The files whose IDs begin with `prefix`. `keys` returns all keys that may have sealed one."""
+    """The files whose IDs start with `prefix`. `keys` returns every key that they may be encrypted with."""
 
     def __init__(self, stores: Stores, keys: Keys, prefix: str) -> None:
         self._stores = stores
         self._keys = keys
         self.prefix = prefix
         self._max_files = MAX_LISTED_SEGMENTS if prefix == SEGMENTS else MAX_BACKUPS
-        # For each node, these are the manifests that this process has read there or written there.
+        # The manifests that this process has read from or written to each node.
         self._manifests = defaultdict[str, dict[Piece, Manifest]](dict)
 
     async def find(self, *, is_quick: bool = False) -> Listing:
-        """Search the nodes. `is_quick` trusts their lists for all that was seen before, which suffices for upkeep."""
+        """Search the nodes. `is_quick` trusts their listings for files seen before, which is enough for maintenance."""
         if not is_quick:
             self.forget()
         groups = defaultdict[tuple[str, int], _Group](_Group)
@@ -136,7 +142,7 @@ class SealedFiles:
         found = list[SealedFile]()
         unreadable = list[str]()
         for (name, count), group in sorted(groups.items(), reverse=True):
-            # Under a key that this gateway lacks, several nodes have the same file.
+            # If a file is encrypted with a key that this gateway doesn't have, several nodes will have that file.
             if not group.holders and len(group.closed_on) >= min(2, len(answered) or 1):
                 unreadable.append(name)
                 continue
@@ -149,9 +155,10 @@ class SealedFiles:
         return Listing(found, unreadable, suspects, answered)
 
     def remember(self, node_id: str, first_piece: Piece, manifest: Manifest) -> None:
-        """Spare a quick search the reading of a manifest."""
+        """Cache a manifest, so that a quick search doesn't have to read it."""
         manifests = self._manifests[node_id]
-        # A gateway that does not lead the upkeep writes segments, but never searches, which would drop the old ones.
+        # Searches evict old manifests, but a gateway that isn't the maintenance leader writes segments without ever
+        # searching.
         if len(manifests) >= MAX_REMEMBERED:
             manifests.clear()
         manifests[first_piece] = manifest
@@ -168,7 +175,10 @@ class SealedFiles:
             yield data
 
     async def fetch(self, piece: Piece, stores: Sequence[ChunkStore]) -> tuple[Chunk, bytes]:
-        """Return a piece, sealed and open, from the first node that has a usable copy. Raises: BackupUnreadable."""
+        """Return a piece, both encrypted and decrypted, from the first node with a usable copy.
+
+        Raises: BackupUnreadable.
+        """
         reason = ""
         for store in stores:
             try:
@@ -180,7 +190,7 @@ class SealedFiles:
         raise BackupUnreadable(reason=reason)
 
     async def listings(self) -> list[tuple[ChunkStore, list[Piece]]]:
-        """Return each node that answers, with the pieces that it lists."""
+        """Return each node that responds, with the pieces it lists."""
         stores = await self._stores()
         listed = await asyncio.gather(*(pieces_on(store, self.prefix) for store in stores))
         return [(store, pieces) for store, pieces in zip(stores, listed, strict=True) if pieces is not None]
@@ -188,7 +198,7 @@ class SealedFiles:
     async def _probe_node(
         self, store: ChunkStore, pieces: list[Piece], groups: dict[tuple[str, int], _Group], suspects: set[str]
     ) -> str | None:
-        """Open the first piece that a node has of each file. Return its name, or None if it stops answering."""
+        """Decrypt a node's first piece of each file. Return the node's name, or None if it stops responding."""
         possible = {piece for piece in pieces if piece.position < piece.count}
         by_file = groupby(sorted(possible, key=astuple), lambda piece: (piece.name, piece.count))
         listed = [(key, list(its)) for key, its in by_file]
@@ -206,11 +216,11 @@ class SealedFiles:
         return store.name
 
     async def _probe_file(self, store: ChunkStore, pieces: list[Piece], group: _Group) -> bool:
-        """Add a node's pieces of one file to their group if the first one opens. Return whether the node answered."""
+        """Add a node's pieces of a file to `group` if the first one decrypts. Return whether the node responded."""
         try:
             manifest = await self._manifest_in(pieces[0], store)
         except ChunkMissing:
-            # This file was deleted just now, when it was merged or its series was thinned.
+            # The file has just been deleted, because it was merged or its series was thinned.
             return True
         except ChunkCorrupt:
             group.closed_on.add(store.name)
@@ -224,7 +234,7 @@ class SealedFiles:
         return True
 
     async def _manifest_in(self, piece: Piece, store: ChunkStore) -> Manifest | None:
-        """Open a piece, and return its manifest if it is the first of its file. Raises as `_open`."""
+        """Decrypt a piece, and return the manifest if it's the file's first piece. Raises as `_open`."""
         if known := self._manifests[store.name].get(piece):
             return known
         _, data = await self._open(piece, store)
@@ -235,7 +245,7 @@ class SealedFiles:
         return manifest
 
     async def _do_single_copies_open(self, pieces: dict[Piece, list[ChunkStore]], suspects: set[str]) -> bool:
-        """Check the pieces that only one node lists. It could otherwise make an interrupted file look complete."""
+        """Verify the pieces that only one node lists, or that node could make a partly written file look complete."""
         for piece, (store, *others) in pieces.items():
             try:
                 if not others:
@@ -249,13 +259,13 @@ class SealedFiles:
         return True
 
     async def _open(self, piece: Piece, store: ChunkStore) -> tuple[Chunk, bytes]:
-        """Raises: ChunkCorrupt if no key opens it; as `ChunkStore.get`."""
+        """Fetch and decrypt a piece. Raises: ChunkCorrupt if no key can decrypt it; as `ChunkStore.get`."""
         chunk = await store.get(piece.chunk_id)
         return chunk, await unseal(piece, chunk, self._keys())
 
 
 async def unseal(piece: Piece, chunk: Chunk, keys: Sequence[bytes]) -> bytes:
-    """Decrypt a piece. Raises: ChunkCorrupt if no key opens it."""
+    """Decrypt a piece. Raises: ChunkCorrupt if no key can decrypt it."""
     length = len(chunk.data) - TAG_BYTES
     for key in keys:
         with suppress(ChunkCorrupt):
@@ -264,8 +274,8 @@ async def unseal(piece: Piece, chunk: Chunk, keys: Sequence[bytes]) -> bytes:
 
 
 async def pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
-    """Return the pieces that a node lists, or None if it does not answer."""
-    # The list begins after the highest ID below the prefix, and so skips the chunks of users' files.
+    """Return the pieces that a node lists, or None if it doesn't respond."""
+    # Start listing after the highest ID below the prefix, to skip the chunks of users' files.
     chunk_ids = [f"{int(prefix, 16) - 1:x}".ljust(32, "f")]
     try:
         for _ in range(MAX_PAGES):

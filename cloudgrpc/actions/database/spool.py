@@ -1,4 +1,4 @@
-"""Hold backups and segments in unnamed temporary files, which no other process can open, and which a crash removes."""
+"""Buffer backups and segments in anonymous temporary files, which other processes can't open and a crash removes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def opened(folder: Path | None) -> Iterator[BinaryIO]:
-    """Yield an empty file in this folder, or in the system's temporary one. Raises: LocalFile for any OSError."""
+    """Yield an empty file in `folder` or the system's temporary folder. Raises: LocalFile for any OSError."""
     try:
         with tempfile.TemporaryFile(dir=folder) as file:
             yield file
@@ -27,7 +27,7 @@ def opened(folder: Path | None) -> Iterator[BinaryIO]:
 
 
 async def receive(file: BinaryIO, pieces: AsyncIterator[bytes]) -> None:
-    """Replace the file's content by an arriving backup, and check the digest at its end. Raises: BackupUnreadable."""
+    """Overwrite the file with an incoming backup, and verify its trailing digest. Raises: BackupUnreadable."""
     seal = Seal()
 
     def write(piece: bytes) -> None:

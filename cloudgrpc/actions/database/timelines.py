@@ -1,9 +1,9 @@
-"""Compare the database with the change log on the nodes, so that an outdated database never passes for the newest.
+"""Compare the database with the change log on the nodes, so that an outdated database is never taken as current.
 
-There are two levels. A probe asks each node for any segment or generation mark beyond the database's own, which costs
-one small request. It runs before the gateway serves its first user, and before each segment is shipped. A full
-comparison reads the manifests. It runs when a probe finds something, when a node returns, and before anything is
-deleted from the log. `meta.database.rollback` decides what a difference means.
+There are two levels of check. A probe asks each node for any segment or generation mark newer than the database's,
+which costs one small request. It runs before the gateway serves its first user, and before each segment is shipped. A
+full comparison reads the manifests. It runs when a probe finds something, when a node comes back online, and before
+anything is deleted from the log. `meta.database.rollback` decides how to handle any difference.
 """
 
 from __future__ import annotations
@@ -39,20 +39,22 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# After a start, requests wait at most this long for a node that has the log. Remote nodes need seconds to reconnect.
+# The longest that requests wait after startup for a node that has the log. Remote nodes take a few seconds to
+# reconnect.
 START_PATIENCE_S = 10.0
 START_RETRY_S = 0.2
 
-# A probe waits this long for the remaining nodes once the first has answered. Later answers count for the next probe.
+# How long a probe waits for the remaining nodes after the first response. Later responses count towards the next probe.
 STRAGGLER_S = 0.5
 
-# A probe's page holds the segments after the database's last one, followed by the marks. Each restore adds one.
+# The page size for a probe. The page lists the segments after the database's last one, followed by the marks. Each
+# restore adds a mark.
 PROBE_IDS = 100
 
-# A timeline that couldn't be read is tried again after this long, or when a node returns.
+# The delay before retrying a timeline that couldn't be read. It's also retried when a node comes back online.
 RETRY_S = 600.0
 
-# Stands in for the writer of files that are sealed with a master key which this gateway lacks.
+# The placeholder writer for files encrypted with a master key that this gateway doesn't have.
 UNKNOWN_WRITER = "unknown"
 
 
@@ -81,17 +83,18 @@ class Timelines:
         self._started_at = clock.wall_us()
         self._first_check: asyncio.Task[None] | None = None
         self._probes: dict[str, asyncio.Task[bool]] = {}
-        # Unknown segments that probes have seen. Each causes one comparison, so a node can't cause more with a fake.
+        # Unknown segments seen by probes. Each triggers only one comparison, so a fake segment can't trigger repeated
+        # ones.
         self._unknown_ids: dict[str, set[str]] = {}
-        # How often a probe has found something, and how many of those findings a finished comparison has covered.
+        # How many times a probe has found something, and how many of those findings a completed comparison has covered.
         self._finding_count = 0
         self._covered_count = 0
         self._replaying = asyncio.Lock()
         # Why a timeline couldn't be replayed, by its position.
         self._replay_failures: dict[str, BackupUnreadable] = {}
-        # The nodes that answered the last comparison in `round`, and have stayed online since.
+        # The nodes that responded to the last comparison in `round` and have stayed online since.
         self._compared_ids: set[str] = set()
-        # The database's last name as of the last run of `round`.
+        # The database's latest backup or log position name, as of the last call to `round`.
         self._last_name = ""
         self._replay_at_s = 0.0
 
@@ -100,9 +103,9 @@ class Timelines:
         return self._finding_count > self._covered_count
 
     async def wait_for_first_check(self) -> None:
-        """Wait until the database was checked against the nodes once, or until they have had their time to answer.
+        """Wait until the database has been checked against the nodes once, or the nodes have timed out.
 
-        Reads wait too: a sync app that saw an older database would delete its newer files.
+        Reads wait too, because a sync app that saw an older database would delete its newer files.
         """
         if not self._is_on:
             return
@@ -113,7 +116,7 @@ class Timelines:
             await asyncio.wait([self._first_check])
 
     async def check(self) -> set[str]:
-        """Probe the nodes, and compare in full if any is ahead. Return the IDs of the nodes that answered."""
+        """Probe the nodes, and run a full comparison if any is ahead. Return the IDs of those that responded."""
         view = await self._nodes.view()
         self._probes = {node_id: probe for node_id, probe in self._probes.items() if not probe.done()}
         asked = [node for node in view.values() if node.is_online and node.node_id not in self._probes]
@@ -131,7 +134,7 @@ class Timelines:
         return {node_id for node_id, probe in probes.items() if probe.done() and probe.result()}
 
     async def round(self) -> None:
-        """Compare and replay if a node has returned, the database has gone back, or something is left to do."""
+        """Compare and replay if a node has come back online, the database has rolled back, or work is pending."""
         if not self._is_on:
             return
         await self.wait_for_first_check()
@@ -157,9 +160,10 @@ class Timelines:
         return found
 
     async def record(self, found: Found) -> None:
-        # The database is read after the nodes, so its history includes every file that its gateways have written.
+        # Read the database after the nodes, so that its history includes every file its gateways have written.
         divergences = await self._db.read(_new_divergences, found, self._started_at)
-        # Nothing proves that a file is genuine unless it opens, so one node among several can't claim to have any.
+        # A file that can't be decrypted can't be proved genuine, so if there are several nodes, one node's word isn't
+        # enough.
         if found.unreadable and len(found.answered) >= min(2, len(await self._nodes.view())):
             divergences += await self._db.read(_sealed_with_newer_key, max(found.unreadable))
         for divergence in divergences:
@@ -172,9 +176,10 @@ class Timelines:
             self.replay_wanted.set()
 
     async def replay(self, found: Found) -> dict[str, BackupUnreadable]:
-        """Take over the payments and revocations of the recorded timelines. Return the failures by position."""
+        """Replay the payments and revocations from the recorded timelines. Return the failures by position."""
         async with self._replaying:
-            # If this is interrupted, or a further timeline is recorded meanwhile, another replay is due immediately.
+            # If this is interrupted, or another timeline is recorded in the meantime, the next replay is due
+            # immediately.
             began_s = clock.monotonic()
             self._replay_at_s = began_s
             pending = await self._db.read(_unreplayed)
@@ -188,13 +193,13 @@ class Timelines:
                     log.warning("couldn't replay the timeline up to %s: %s", timeline.point.position, error)
                     failures[timeline.point.position] = error
             self._replay_failures = failures
-            # A timeline whose nodes are offline waits for their return.
+            # A timeline whose nodes are offline isn't retried until they come back.
             if self._replay_at_s == began_s:
                 self._replay_at_s = clock.monotonic() + RETRY_S if failures else math.inf
             return failures
 
     async def expiries(self, found: Found) -> dict[str, int]:
-        """Return when each restore point of an abandoned timeline will be deleted, by its name."""
+        """Return when each restore point on an abandoned timeline will be deleted, by name."""
         return await self._db.read(_expiries, found)
 
     async def protection(self, found: Found) -> Protection:
@@ -243,7 +248,7 @@ class Timelines:
                 await self.replay(await self.compare())
 
     async def _probe(self, node: NodeState) -> bool:
-        """Look for a later generation or later segments on a node. Return whether it answered."""
+        """Check a node for a later generation or later segments. Return whether it responded."""
         try:
             own_serial = serial_of((await self._db.look(change_log.state)).last_name)
             after = f"{SEGMENTS}{own_serial or '0' * 8}".ljust(32, "f")
@@ -277,7 +282,7 @@ class Timelines:
             unseen_after_at = row.replayed_until_at if row.is_reported else 0
             await self._db.run(rollback.replay, records, unseen_after_at)
 
-        # An offline node may have the rest of the timeline, so it's replayed again whenever a node returns.
+        # An offline node may have the rest of the timeline, so replay it again whenever a node comes back online.
         if timeline.point.position != row.position or not timeline.end or timeline.end.after_gap:
             await self._db.run(abandoned_timelines.note_partly_replayed, row.position, timeline.made_at)
         else:
@@ -285,7 +290,7 @@ class Timelines:
 
 
 def _new_divergences(found: Found, running_since_at: int) -> list[Divergence]:
-    """Describe the timelines that have changes which this database lacks, and that aren't recorded yet."""
+    """Describe the unrecorded timelines that have changes missing from this database."""
     if restore_mode.awaits_backup():
         return []
     state = change_log.state()
@@ -301,7 +306,7 @@ def _new_divergences(found: Found, running_since_at: int) -> list[Divergence]:
 
 
 def _sealed_with_newer_key(name: str) -> list[Divergence]:
-    """Describe a file that doesn't open and is later than the database, as after a rollback across a key rotation."""
+    """Describe an undecryptable file that's newer than the database, as after rolling back past a key rotation."""
     state = change_log.state()
     point = LogPoint(name, UNKNOWN_WRITER, {UNKNOWN_WRITER: name})
     is_later = name > max(state.last_name, next_name("", state.created_at // SECOND_US, ""))
@@ -311,7 +316,7 @@ def _sealed_with_newer_key(name: str) -> list[Divergence]:
         or abandoned_timelines.including(point, abandoned_timelines.newest_first())
     ):
         return []
-    # A name begins with the second in which it was given.
+    # A name starts with its creation time in seconds.
     made_at = min(int(serial_of(name), 16) * SECOND_US, now())
     return [Divergence(point, restore_mode.state().generation, made_at, restore_name="", forked_at=0, is_brief=False)]
 

@@ -1,1 +1,1 @@
-"""Encryption at rest: master keys, and data that was stored before encryption was switched on."""
+"""Encryption at rest: master keys, and encrypting data that was stored before encryption was enabled."""

@@ -1,4 +1,4 @@
-"""Show operators which master keys exist, and how many accounts need each of them."""
+"""Show admins which master keys exist, and how many accounts need each one."""
 
 from __future__ import annotations
 
@@ -16,5 +16,5 @@ class MasterKeys:
         self._db = database
 
     async def uses(self) -> list[KeyUse]:
-        """Return how many accounts need each master key, the current key first. Raises: DatabaseUnavailable."""
+        """Return how many accounts need each master key, current key first. Raises: DatabaseUnavailable."""
         return await self._db.read(master_keys.uses)

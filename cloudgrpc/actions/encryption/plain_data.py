@@ -1,8 +1,8 @@
-"""Encrypt data that was stored unencrypted, at a limited rate so that users' transfers stay fast.
+"""Encrypt existing unencrypted data, at a limited rate so that users' transfers stay fast.
 
-First, file versions without a data key get one. Then each chunk is read, encrypted and stored under a new ID, which
-replaces the old ID in the database. If a step fails because nodes are offline or a master key is missing, it is skipped
-and tried again later.
+First, a data key is assigned to each file version that lacks one. Then each chunk is read, encrypted and stored under a
+new ID, which replaces the old ID in the database. If a step fails because nodes are offline or a master key is missing,
+it's skipped and retried later.
 """
 
 from __future__ import annotations
@@ -39,40 +39,41 @@ log = logging.getLogger(__name__)
 
 ROUND_S = 30.0
 
-# After a round in which nothing could be done, the work pauses for this long, unless other nodes come online.
+# How long to pause after a run that made no progress, unless other nodes come online.
 REST_S = 60.0
 
-# This many versions get a data key at the same time.
+# The number of versions that are assigned a data key concurrently.
 KEYS_AT_ONCE = 8
 
-# One query finds up to this many chunks.
+# The maximum number of chunks per query.
 PAGE = 64
 
-# The rate limit counts each new key and each small chunk as this many bytes, because their transactions take time too.
+# The number of bytes that each new key or small chunk counts as against the rate limit, since their transactions take
+# time too.
 MIN_COST = 256 << 10
 
 
 class Sealer:
-    """Encrypts unencrypted data in the background. `busy`: returns how busy users keep the gateway, 0 to 1."""
+    """Encrypts existing data in the background. `busy` returns the gateway's load from users, from 0 to 1."""
 
     def __init__(self, database: Database, nodes: Nodes, config: Config, busy: Callable[[], float]) -> None:
         self._db = database
         self._nodes = nodes
         self._grace_us = int(config.upkeep.grace_s * 1_000_000)
         self._throttle = Throttle(config.encryption.background_mib_s, busy)
-        # The last ID that each pass tried. The next round continues after it, so that rows that fail again and again do
-        # not delay the others.
+        # The last ID that each pass attempted. The next run resumes after it, so that rows that keep failing don't hold
+        # up the rest.
         self._last_version = ""
         self._last_answer = ""
         self._last_chunk = ""
         self._rest_until = 0.0
         self._online: frozenset[str] = frozenset()
         self._has_storage = True
-        # These are the errors of the current round.
+        # Errors from the current run.
         self._failures: list[CloudError] = []
 
     async def round(self) -> None:
-        """Encrypt data for up to ROUND_S, if unencrypted data is left."""
+        """Spend up to `ROUND_S` encrypting any remaining unencrypted data."""
         if not sealing.seals_new():
             return
         todo = await self._db.read(plain_data.look)
@@ -91,12 +92,12 @@ class Sealer:
         self._rest_until = 0.0 if done else clock.monotonic() + REST_S
 
     async def _encrypt_until(self, until: float) -> int:
-        """Continue all passes until the time is up, and return how many items were done."""
+        """Continue each pass until the deadline, and return the number of items completed."""
         self._failures.clear()
         self._last_version, given = await self._give_keys(
             plain_data.versions, plain_data.give_key, self._last_version, until
         )
-        # An answer is the record of a finished upload. It contains the file's digest, which is encrypted too.
+        # A finished upload's record contains the file's digest, which needs to be encrypted too.
         self._last_answer, remembered = await self._give_keys(
             plain_data.answers, plain_data.seal_answer, self._last_answer, until
         )
@@ -106,13 +107,13 @@ class Sealer:
         return given + remembered + sealed
 
     async def _seal_chunks(self, until: float) -> int:
-        """Continue the pass over all chunks until it ends or the time is up. Return how many were encrypted."""
+        """Continue the pass over all chunks until it ends or time runs out. Return the number encrypted."""
         sealed = 0
         self._has_storage = True
         while self._may_continue(until):
             page = await self._db.read(plain_data.chunks, self._last_chunk, PAGE)
             sealed += await self._seal_all(page.chunks, until)
-            # The pass begins again, to retry the chunks that found too little storage.
+            # Restart the pass, to retry the chunks that there wasn't enough space for.
             if not self._has_storage:
                 self._last_chunk = ""
             if not self._may_continue(until):
@@ -129,9 +130,9 @@ class Sealer:
         after: str,
         until: float,
     ) -> tuple[str, int]:
-        """Call `give` for the rows that `find` returns after the ID `after`, until the time is up.
+        """Call `give` on each row that `find` returns after the ID `after`, until the deadline.
 
-        Return the last ID, or "" if no rows are left, and how many rows were changed.
+        Return the last ID ("" if no rows are left) and the number of rows changed.
         """
         given = 0
         while clock.monotonic() < until:
@@ -143,9 +144,10 @@ class Sealer:
         return after, given
 
     async def _give_key(self, give: Callable[[str], int], row_id: str) -> int:
-        """Call `give` for one row within the rate limit, and return how many rows it changed.
+        """Call `give` on one row, subject to the rate limit, and return the number of rows changed.
 
-        An error is only noted, so that the other rows still get their turn. A failing database ends the round.
+        Errors are collected instead of raised, so that the other rows are still processed. Only a database outage
+        aborts the run.
         """
         await self._throttle.let(MIN_COST)
         try:
@@ -157,7 +159,7 @@ class Sealer:
             return 0
 
     async def _seal_all(self, chunks: Sequence[Plain], until: float) -> int:
-        """Encrypt the chunks, a few at once, until the time is up. Return how many were encrypted."""
+        """Encrypt the chunks, a few at a time, until the deadline. Return the number encrypted."""
         queue = iter(chunks)
         sealed = 0
 
@@ -192,7 +194,7 @@ class Sealer:
             return False
 
     async def _seal(self, plain: Plain) -> bool:
-        """Store a chunk encrypted, and replace the plain one. Return False if that is not possible now.
+        """Store an encrypted chunk in place of the unencrypted one. Return False if that isn't possible yet.
 
         Raises: CopiesUnreachable, NodeUnavailable, ChunkMissing, ChunkCorrupt, QuorumMissed, MasterKeyMissing,
         KeyDamaged.
@@ -215,9 +217,10 @@ class Sealer:
         )
 
     async def _check_enough_nodes(self, plain: Plain, placing: Placing) -> None:
-        """Check that the encrypted chunk can get as many copies as the plain one has on online nodes.
+        """Check that the encrypted chunk can get as many copies as the original has on online nodes.
 
-        With fewer copies it would not replace the plain chunk, and each retry would fill the nodes further.
+        With fewer copies it wouldn't replace the original, and every retry would use up more space on the nodes.
+
         Raises: QuorumMissed.
         """
         view = await self._nodes.view()
@@ -227,7 +230,7 @@ class Sealer:
             raise QuorumMissed(stored=len(placing.stores), quorum=minimum)
 
     async def _read_and_seal(self, plain: Plain) -> Chunk:
-        """Read an unencrypted chunk, from suspect nodes last, and return it encrypted under a new ID."""
+        """Read an unencrypted chunk, trying suspect nodes last, and return it encrypted under a new ID."""
         view = await self._nodes.view()
         known = [view[node_id] for node_id in plain.holders if node_id in view]
         online = sorted((node for node in known if node.is_online), key=lambda one: self._nodes.is_suspect(one.node_id))
@@ -243,10 +246,10 @@ class Sealer:
         )
 
     async def _place(self, length: int) -> Placing | None:
-        """Choose nodes for an encrypted chunk, or return None if too few nodes have enough free storage now.
+        """Choose nodes for an encrypted chunk, or return None if too few nodes have enough free space.
 
-        The plain chunks stay for the grace period, and users' uploads must still find storage meanwhile. So nearly full
-        nodes get no encrypted chunks. Encryption continues as the plain chunks are deleted.
+        Unencrypted chunks are kept for the grace period, and there must still be space for users' uploads during that
+        time, so nearly full nodes are skipped. Encryption resumes as the unencrypted chunks are deleted.
         """
         view = await self._nodes.view()
         wanted, quorum = await self._nodes.copies()

@@ -1,4 +1,4 @@
-"""After a change of the master key, encrypt the keys of all accounts with the new one. Files stay as they are."""
+"""Rewrap all account keys after the master key is rotated. Files aren't affected."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# One transaction handles this many accounts. It takes 0.1 s and records one event.
+# Accounts per transaction. Each transaction takes 0.1 s and records one event.
 BATCH = 1000
 
-# Pause between two checks of all accounts while the master key stays the same. They are needed because a restored
-# backup may contain keys that are wrapped with an older master key.
+# The interval between scans of all accounts while the master key is unchanged. These scans are needed because a
+# restored backup may contain keys wrapped with an older master key.
 REST_S = 60.0
 
 
 class KeyRewrapping:
     def __init__(self, database: Database) -> None:
         self._db = database
-        # This is the ID of the master key that was current at the last check.
+        # The ID of the master key that was current at the last scan.
         self._last_key = ""
         self._rest_until = 0.0
 
     async def round(self) -> None:
-        """Wrap every account key that still uses an older master key with the current one.
+        """Rewrap every account key that still uses an older master key.
 
-        The database records the change of the master key as complete only if no account's key is left behind.
+        The rotation is only recorded as complete once all account keys have been rewrapped.
         """
         current = sealing.keyring().current
         if not current or (current == self._last_key and clock.monotonic() < self._rest_until):

@@ -1,1 +1,1 @@
-"""Events: record refused calls, deliver events live to operators, and show users their own history."""
+"""Events: record rejected requests, stream live events to admins, and show users their own history."""

@@ -1,7 +1,7 @@
-"""Record refused calls as events: who called which method, and from where.
+"""Record rejected requests as events: who called which method, and from where.
 
-Successful changes are recorded elsewhere: each records its event in its own transaction.
-Repeats within a minute are only counted, so that an attacker cannot fill the database. The next event has the count.
+Successful changes aren't recorded here, since each one records its event in its own transaction. Repeats within a
+minute are only counted, so that an attacker can't fill the database. The count is included in the next event.
 """
 
 from __future__ import annotations
@@ -27,37 +27,37 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A refusal that repeats within this time is only counted.
+# A rejection that repeats within this time is counted instead of recorded.
 QUIET_S = 60.0
 
 MAX_NAMES = 10_000
 
-# One node may report this many refusals within QUIET_S.
+# The maximum number of rejections that a node may report per `QUIET_S`.
 MAX_REPORTED = 20
 
 
 class Audit:
     def __init__(self, database: Database) -> None:
         self._db = database
-        # For each error and host, this holds the time of the last event and the number of repeats since then.
+        # Maps each error and host to the time of the last event and the number of repeats since then.
         self._recorded: dict[tuple[str, str], tuple[float, int]] = {}
-        # For each node, this holds the start of its current period of QUIET_S, and the number of refusals since then.
+        # Maps each node to the start of its current `QUIET_S` window and the number of rejections since then.
         self._reported: dict[str, tuple[float, int]] = {}
         self._writing: set[asyncio.Task[None]] = set()
 
     def refused(self, method: str, error: CloudError, visitor: Visitor | None = None) -> None:
-        """Record a refusal in the background, so that the caller need not wait.
+        """Record a rejection in the background, so that the caller doesn't have to wait.
 
-        `visitor`: the peer of a refused connection, None for a refused call.
+        `visitor` is the peer of a rejected connection, or None for a rejected request.
         """
         if is_recorded(error):
             caller = visitor or VISITOR.get()
-            # Refused connections differ only in their reason, so the reason is part of the key.
+            # Rejected connections differ only in their reason, so include the reason in the key.
             key = (error.code, f"{caller.host}: {error}" if visitor else caller.host)
             self._note(key, RefusedCall(error=error.code, method=method, reason=str(error), node_id=""), caller)
 
     def reported(self, node_id: str, refused: Iterable[Refused]) -> None:
-        """Record the refusals in a node's heartbeat. Check every field, because a node can send anything."""
+        """Record the rejections in a node's heartbeat. Validate every field, since a node can send anything."""
         since, count = self._reported.get(node_id, (-QUIET_S, 0))
         if clock.monotonic() - since >= QUIET_S:
             since = clock.monotonic()
@@ -73,7 +73,7 @@ class Audit:
         self._reported[node_id] = since, count
 
     def _note(self, key: tuple[str, str], refusal: RefusedCall, visitor: Visitor) -> None:
-        """Record a refusal in the background, or only count it if one with this key was recorded within QUIET_S."""
+        """Record a rejection in the background, or just count it if `key` was recorded within `QUIET_S`."""
         moment = clock.monotonic()
         recorded_at, repeats = self._recorded.get(key, (-QUIET_S, 0))
         if moment - recorded_at < QUIET_S:

@@ -1,9 +1,8 @@
-"""The live feed of events: replay events after a given number, then deliver new ones, each exactly once.
+"""The live event feed: replay events after a given number, then deliver new ones, each exactly once.
 
-    a commit that recorded events --notifies--> _read_new: numbers them --news--> every Following: reads the next ones
+    a commit that recorded events --notifies--> `_read_new` numbers them --news--> each stream reads the next ones
 
-Only events with a number are delivered, in the order of their numbers. So a client can continue after any number, at
-any gateway.
+Only numbered events are delivered, in number order, so a client can resume after any number on any gateway.
 """
 
 from __future__ import annotations
@@ -35,13 +34,13 @@ PAGE = 250
 NUMBERED_AT_ONCE = 1000
 SWEPT_AT_ONCE = 1000
 
-# Two reads are at least this far apart, so that thousands of events a second are delivered in few pages.
+# The minimum interval between reads, so that thousands of events per second are batched into a few pages.
 GAP_S = 0.05
 
-# Two reads are at most this far apart, because another gateway may die before it announces its events.
+# The maximum interval between reads, in case another gateway crashes before announcing its events.
 LONGEST_GAP_S = 2.0
 
-# A client's right to follow is checked again after this time, because its admin key may have been revoked.
+# How often to recheck a client's permission to follow events, in case its admin key has been revoked.
 CHECK_S = 2.0
 
 USER_LETTERS = 320
@@ -50,7 +49,10 @@ DAY_US = 86_400_000_000
 
 @dataclass(frozen=True)
 class FeedRequest:
-    """A client's request for events. `after_id`: None to begin at `since`, or with new events if that is empty."""
+    """A client's request for events.
+
+    If `after_id` is None, the stream starts at `since`, or with new events if `since` is empty.
+    """
 
     after_id: int | None
     since: str
@@ -60,7 +62,7 @@ class FeedRequest:
 
 
 class EventFeed:
-    """Delivers events to all clients of this gateway that follow them. `keep_days`: how long events are kept."""
+    """Delivers events to all of this gateway's subscribed clients. Events are kept for `keep_days`."""
 
     def __init__(self, database: Database, keep_days: float) -> None:
         self._db = database
@@ -68,15 +70,15 @@ class EventFeed:
         self._followers = 0
         self._reading: asyncio.Task[None] | None = None
         self._notified = asyncio.Event()
-        # This is the highest event number that was seen.
+        # The highest event number seen so far.
         self.last = 0
-        # When `last` grows or the feed closes, this event is set, and replaced by a new one.
+        # Set and then replaced with a new event whenever `last` increases or the feed closes.
         self.news = asyncio.Event()
         self.is_closed = False
 
     @contextlib.asynccontextmanager
     async def follow(self, asked: FeedRequest, check: Check) -> AsyncIterator[Following]:
-        """Open a stream of events. `check`: raises an error if the caller may no longer read it.
+        """Open an event stream. `check` must raise an error if the caller is no longer allowed to read it.
 
         Raises: InvalidField, UserUnknown, TooManyFollowers, GatewayStopping.
         """
@@ -91,13 +93,13 @@ class EventFeed:
             self._followers -= 1
 
     async def tidy(self) -> None:
-        """Number new events even if nobody follows, so that they do not pile up, and delete events that are too old."""
+        """Delete expired events, and number new ones so that they don't pile up when no one is following."""
         await self._number()
         while await self._db.run(events.sweep, self._keep_us, SWEPT_AT_ONCE) == SWEPT_AT_ONCE:
             pass
 
     async def close(self) -> None:
-        """End all streams with an error that tells the clients to continue at another gateway."""
+        """End all streams with an error that tells clients to resume on another gateway."""
         self.is_closed = True
         self._announce()
         self._db.notifier.hear(None)
@@ -106,12 +108,12 @@ class EventFeed:
             await asyncio.gather(self._reading, return_exceptions=True)
 
     async def _begin(self, asked: FeedRequest, check: Check) -> Following:
-        """Check a client's request, and return its stream, placed before the first event that it asked for."""
+        """Validate a client's request and return its stream, positioned before the first requested event."""
         kinds = kinds_of(asked.types) if asked.types else None
         since = micros_of(asked.since, "since") if asked.since else 0
         account_id = await self._account_id_of(asked.user) if asked.user else ""
-        # Start this before the last number is read. Otherwise events recorded in between would wait for the next
-        # notification.
+        # Start this task before reading the last number. Otherwise, events recorded in between would have to wait for
+        # the next notification.
         if self._reading is None:
             self._reading = asyncio.create_task(self._read_new())
         last = await self._number()
@@ -129,11 +131,11 @@ class EventFeed:
         return await self._db.read(event_lists.account_id_of, user)
 
     async def _read_new(self) -> None:
-        """Number new events and announce them, until nobody follows."""
+        """Number and announce new events until no clients are following."""
         loop = asyncio.get_running_loop()
 
         def wake() -> None:
-            # If the event loop has ended, no client is left to wake.
+            # If the event loop has closed, there are no clients left to wake.
             with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(self._notified.set)
 
@@ -150,7 +152,7 @@ class EventFeed:
             self._reading = None
 
     async def _read_once(self) -> None:
-        """Number new events, and wake the streams if there are any. After a failure, the next read catches up."""
+        """Number any new events and wake the streams. If this fails, the next read catches up."""
         try:
             last = await self._number()
         except CloudError as error:
@@ -163,7 +165,7 @@ class EventFeed:
                 self._announce()
 
     async def _number(self) -> int:
-        """Give every recorded event a number, and return the last one."""
+        """Number all recorded events, and return the last number."""
         while True:
             given, last = await self._db.run(events.number, NUMBERED_AT_ONCE)
             if given < NUMBERED_AT_ONCE:
@@ -176,11 +178,11 @@ class EventFeed:
 
 
 class Following:
-    """The stream of one client.
+    """One client's event stream.
 
-    It holds at most one page of events, and reads the next one when the client has taken them all. So a slow client
-    does not delay others. `after`: the stream begins with the event after this number; `end`: the number of its last
-    event, None to continue with new events.
+    It buffers at most one page of events and only reads the next page once the client has consumed them all, so a slow
+    client doesn't delay others. The stream starts after event number `after`. It stops at event number `end`, or
+    continues with new events if `end` is None.
     """
 
     def __init__(
@@ -195,7 +197,7 @@ class Following:
         self._check_at = clock.monotonic() + CHECK_S
 
     async def events(self) -> AsyncIterator[EventRecord]:
-        """Yield the events. Raises: GatewayStopping, DatabaseUnavailable, and what the check raises."""
+        """Yield the events. Raises: GatewayStopping, DatabaseUnavailable, and anything that the check raises."""
         while True:
             news = self._feed.news
             until = self._feed.last if self._end is None else self._end

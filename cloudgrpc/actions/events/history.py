@@ -1,4 +1,4 @@
-"""List the events of an account and its drive that their owner may see, or those inside one folder."""
+"""List the account and drive events that the owner may see, or the events inside one folder."""
 
 from __future__ import annotations
 
@@ -24,9 +24,10 @@ class History:
     async def happenings(
         self, person: Person, page_size: int, page_token: str, folder_id: str = ""
     ) -> tuple[list[Happening], str]:
-        """Return a page, newest first, and the next page's token ("" after the last).
+        """Return a page of events, newest first, and the next page's token ("" on the last page).
 
-        `folder_id`: only the changes inside this folder, which may be somebody else's. Raises: InvalidField, Missing.
+        Pass `folder_id` to list only the changes inside that folder, which may belong to someone else. Raises:
+        InvalidField, Missing.
         """
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         (before,) = read_token(page_token, int) or (history.NEWEST,)

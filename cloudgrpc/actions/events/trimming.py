@@ -1,4 +1,4 @@
-"""Keep each account's events and records of ended uploads near their limit."""
+"""Keep each account's events and its records of uploads that are no longer open close to their limit."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from cloudgrpc.meta.files.tree import batches
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
-# A check reads all records of an account, so it waits until a tenth of the limit is new.
+# A check reads all of an account's records, so it only runs once new events add up to a tenth of the limit.
 CHECKS_PER_LIMIT = 10
 
 
@@ -19,11 +19,11 @@ class Trimming:
     def __init__(self, database: Database) -> None:
         self._db = database
         self._after_id: int | None = None
-        # This counts each account's events since its last check.
+        # The number of events in each account since its last check.
         self._unchecked = Counter[str]()
 
     async def round(self) -> None:
-        """Count each account's new events, and trim an account's records once a tenth of its limit is new."""
+        """Count each account's new events, and trim its records once the count reaches a tenth of its limit."""
         while True:
             before = self._after_id
             found, last_id = await self._db.read(trimming.activity, before)
@@ -37,7 +37,7 @@ class Trimming:
                 return
 
     async def _trim(self, account_id: str, limit: int) -> None:
-        # The limit applies separately to events about files, other events, and ended uploads.
+        # The limit applies separately to file events, other events, uploads that are no longer open, and vacated names.
         for pile in trimming.PILES:
             is_more = True
             while is_more:

@@ -1,1 +1,1 @@
-"""The gateway's part in an export."""
+"""The gateway's side of an export."""

@@ -1,7 +1,7 @@
-"""Serve the stored chunks to `cloudgrpc export`, which decrypts them itself.
+"""Serve stored chunks to `cloudgrpc export`, which decrypts them itself.
 
-Only the gateway reaches boxes behind tunnels, so the chunks pass through it. A drive may have unencrypted chunks, and
-therefore the caller must prove that it has the secrets of the gateway's machine.
+The chunks pass through the gateway because only the gateway can reach remote nodes behind tunnels. Some chunks may be
+unencrypted, so the caller must prove that it has the secrets from the gateway's machine.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ChunkPart:
-    """Consecutive bytes of a stored chunk, or the code of the error that ends the chunk."""
+    """A run of bytes from a stored chunk, or the code of the error that cut the chunk short."""
 
     data: bytes = b""
     is_last: bool = True
@@ -45,7 +45,7 @@ class Exports:
         self._proof = server_proof.for_export(digest_key)
 
     async def announce(self, operator: Operator, proof: str, account_ids: Sequence[str]) -> None:
-        """Tell these owners about the export. Raises: ExportNeedsSecrets, InvalidField."""
+        """Notify these accounts' owners of the export. Raises: ExportNeedsSecrets, InvalidField."""
         self._check(proof, "user_ids", len(account_ids))
         for account_id in account_ids:
             await self._db.run(records.announce, account_id, operator.name)
@@ -66,11 +66,12 @@ class Exports:
                 yield ChunkPart(error_code=ChunkMissing.code)
 
     async def _parts_of(self, piece: Piece) -> AsyncGenerator[ChunkPart, None]:
-        """Yield one chunk. Fetch it again if the gateway had to drop it while the caller was slow."""
+        """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""
         offset = 0
         while offset < piece.length:
-            # A proof shares no fetch with a download, whose bytes would be decrypted.
-            # Only a read-ahead can be refused, and this is none.
+            # `is_proof` avoids sharing a fetch with a download, whose bytes would be decrypted.
+            #
+            # Only a read-ahead can be rejected, and this isn't one.
             held = cast("HeldChunk", await self._fetches.hold(piece, priority=None, is_proof=True, earlier=0))
             try:
                 while offset < piece.length:
@@ -93,7 +94,7 @@ class Exports:
 
 
 def _small_batch(pieces: Iterable[Piece]) -> list[Piece]:
-    """Return as many of the small pieces as a node delivers in one reply."""
+    """Return as many of the small pieces as a node can deliver in one response."""
     batch = []
     free_bytes = BATCH_BYTES
     for piece in pieces:

@@ -1,7 +1,7 @@
-"""Remember when the nightly export last succeeded, and warn when that is long ago.
+"""Track when the nightly export last succeeded, and warn if it's overdue.
 
-`setup` creates the record in the data folder, and each complete export to its folder renews it. The timer belongs to
-the machine, so the record is not in the database, and does not follow the drive to another server.
+`setup` creates the record in the data folder, and each complete export to the scheduled folder renews it. The timer
+belongs to the machine, so the record isn't stored in the database and doesn't move with the data to another server.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 RECORD = "nightly-export.json"
-# An export keeps its index in this subfolder, which also marks a folder as an export.
+# The subfolder that contains an export's index. It also identifies a folder as an export.
 STATE_FOLDER = ".cloudgrpc-export"
 EARLIER_FOLDER = "earlier"
 INCOMPLETE_FOLDER = "incomplete"
 
-# A disk that leaves its drawer once a week causes no warning.
+# Long enough that a disk that's only plugged in once a week doesn't trigger a warning.
 OVERDUE_US = 8 * DAY_US
 
 
 class Schedule(msgspec.Struct, frozen=True):
-    """The folder of the nightly export. `since_at` is its last success, or else when it was set up."""
+    """The nightly export's folder. `since_at` is the time of its last success, or of its setup if there was none."""
 
     folder: str
     since_at: int
@@ -43,7 +43,7 @@ def read(data_folder: Path) -> Schedule | None:
 
 
 def renew(data_folder: Path, folder: Path) -> None:
-    """Count the time until the warning from now. Raises: LocalFile."""
+    """Restart the countdown to the overdue warning. Raises: LocalFile."""
     private_files.write(data_folder / RECORD, msgspec.json.encode(Schedule(str(folder), clock.wall_us())))
 
 

@@ -1,4 +1,4 @@
-"""Show a person what fills their drive, which is its largest files and its duplicates, and delete duplicates."""
+"""List the largest files and the duplicates in a user's drive, and delete duplicates."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.deletion_effects import DeletableFile
     from cloudgrpc.meta.files.tree import Person
 
-# This many files fit into one reply even with the longest paths.
+# Small enough for a page to fit in one response, even with the longest possible paths.
 MAX_PAGE_SIZE = 200
 DEFAULT_PAGE_SIZE = 50
 
@@ -25,7 +25,7 @@ class Cleanup:
     async def largest(
         self, person: Person, page_size: int, page_token: str, *, only_videos: bool
     ) -> tuple[list[DeletableFile], str]:
-        """Return a page of the largest files, and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of the largest files, and the next page token ("" at the end). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         start = _position_of(page_token)
         files, following = await self._db.read(by_size.largest, person, start, limit, only_videos=only_videos)
@@ -34,13 +34,13 @@ class Cleanup:
     async def duplicates(
         self, person: Person, page_size: int, page_token: str
     ) -> tuple[list[list[DeletableFile]], str]:
-        """Return a page of groups of equal files as `largest` does. It may be empty although more follow."""
+        """Return a page of duplicate groups, paginated like `largest`. A page can be empty even if more follow."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
         groups, following = await self._db.read(duplicates.page, person, _position_of(page_token), limit)
         return groups, write_token(*following) if following else ""
 
     async def trash_duplicate(self, person: Person, file_id: str, kept_file_id: str) -> None:
-        """Move a file to the trash if the kept file has its content. Raises: Missing, OwnerOnly, LastCopy."""
+        """Move a file to the trash if the kept file has the same content. Raises: Missing, OwnerOnly, LastCopy."""
         await self._db.run(duplicates.trash, person, file_id, kept_file_id)
 
 

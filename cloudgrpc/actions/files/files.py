@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 MAX_PAGE_SIZE = 10_000
-# An entry takes at least 100 bytes on the wire, so no more than this can fit a reply of 4 MiB.
+# An entry takes at least 100 bytes on the wire, so a 4 MiB response can't fit more entries than this.
 MAX_WHOLE_LIST = 40_000
 
 
@@ -74,10 +74,11 @@ class Files:
         is_natural: bool = False,
         with_side_files: bool = True,
     ) -> tuple[Page, str]:
-        """Return a page of a folder and the next page's token ("" after the last).
+        """Return a page of a folder's contents, and the next page token ("" at the end).
 
-        `page_size`: 0 for everything in one page; `prefix`: return only entries whose names begin with it.
-        `is_natural`: sort as people do, and not by code points.
+        A `page_size` of 0 returns everything in one page. `prefix` limits the results to entries whose names start with
+        it. `is_natural` selects natural sort order instead of code point order.
+
         Raises: Missing, InvalidField, ListTooLong.
         """
         if not 0 <= page_size <= MAX_PAGE_SIZE:
@@ -105,7 +106,7 @@ class Files:
     async def list_briefly(
         self, person: Person, folder_id: str, page_size: int, page_token: str, *, is_natural: bool
     ) -> tuple[BriefPage, str]:
-        """Do as `list`, for a `page_size` other than 0."""
+        """Return a brief page of a folder's contents. Paginated like `list` with a non-zero `page_size`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         page = await self._db.read(
             brief_lists.page, person, folder_id, _read_place(page_token), limit, is_natural=is_natural
@@ -113,15 +114,19 @@ class Files:
         return page, write_token(*page.last) if page.last else ""
 
     async def stamp(self, person: Person, folder_id: str) -> str:
-        """Return a text that changes with anything in or below the folder. Raises: Missing."""
+        """Return a token that changes whenever anything in or under the folder changes. Raises: Missing."""
         return await self._db.look(stamps.of_folder, person, folder_id)
 
     async def resolve(self, person: Person, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
-        """Return the entry at a path. `loosely` ignores the kind of spaces and direction marks in a missing name."""
+        """Return the entry at a path.
+
+        With `loosely`, a name that isn't found can match one that differs only in the kind of spaces or in direction
+        marks.
+        """
         return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"), loosely=loosely)
 
     async def find(self, person: Person, file_id: str) -> File:
-        """Return a file, even one in the trash."""
+        """Return a file, even if it's in the trash."""
         return await self._db.read(files.find_with_trash, person, file_id)
 
     async def move(self, person: Person, entry_id: str, to: Move) -> str:
@@ -133,7 +138,7 @@ class Files:
     async def set_attributes(
         self, person: Person, entry_id: str, attributes: Attributes, expected_version: int | None
     ) -> None:
-        """Change the time or mode of a file or folder. Raises: InvalidField, Missing, ReadOnlyShare, VersionMoved."""
+        """Set an entry's modification time or mode. Raises: InvalidField, Missing, ReadOnlyShare, VersionMoved."""
         await self._db.run(set_attributes, person, entry_id, _without_link(attributes), expected_version)
 
     async def copy(self, person: Person, entry_id: str, to: CopyTo) -> Copied:
@@ -147,7 +152,10 @@ class Files:
             )
 
     async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> bool:
-        """Delete an entry, and return whether it is in the trash. Raises: see `changes.trash` and `changes.purge`."""
+        """Delete an entry, and return whether it ended up in the trash.
+
+        Raises: see `changes.trash` and `changes.purge`.
+        """
         if not permanent:
             return await self._db.run(saves.delete, person, entry_id, how, self._limits)
         await self._db.run(changes.purge, person, entry_id, how)

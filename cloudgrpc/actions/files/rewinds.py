@@ -1,4 +1,4 @@
-"""Put folders back to an earlier moment in many short transactions, and report the mass changes that call for it."""
+"""Rewind folders to a restore point in many short transactions, and report mass changes that may need a rewind."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.rewinding import Job, Plan
     from cloudgrpc.meta.files.tree import Person
 
-# Others cannot write during a transaction, so each takes few steps.
+# A transaction blocks other writers, so each one applies only a few steps.
 STEPS_AT_ONCE = 25
 
-# A call, or a round of upkeep, returns after this many steps. The next one has to plan again.
+# A request or maintenance run returns after this many steps. The next one has to make a new plan.
 STEPS_PER_CALL = 10_000
 
 SHOWN_CHANGES_PER_ACTION = 100
@@ -36,36 +36,36 @@ SWEPT_AT_ONCE = 1000
 @dataclass(frozen=True)
 class Preview:
     job: Job
-    # When the last rewind of the drive began, or 0 if there was none.
+    # When the drive's most recent rewind began, or 0 if there hasn't been one.
     last_began_at: int
-    # The first changes of each action. `counts` and `amounts` include all of them, by action.
+    # The first changes for each action. `counts` and `amounts` cover all changes, grouped by action.
     changes: list[Change]
     counts: dict[str, int]
     amounts: dict[str, Amount]
-    # A link or share gets a file or folder back.
+    # Whether the rewind restores a file or folder to a link or share.
     reaches_others: bool
     change_token: str
 
     @property
     def rewind_id(self) -> int:
-        """The ID of the unfinished rewind whose rest this shows, or 0 for a new one."""
+        """The ID of the unfinished rewind whose remaining changes this previews, or 0 for a new rewind."""
         return self.job.began_at if self.job.began_at == self.last_began_at else 0
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """The state of a rewind after one call."""
+    """The state of a rewind after one request."""
 
-    # A rewind is known by the moment at which it began.
+    # The time the rewind began, which serves as its ID.
     rewind_id: int
-    # The steps that are left of a finished rewind are those that could not be taken.
+    # The number of remaining steps. For a finished rewind, these are the steps that couldn't be applied.
     left_count: int
     is_finished: bool
 
 
 @dataclass
 class _Work:
-    """What one call has done so far."""
+    """The progress made so far in one call."""
 
     taken_count: int = 0
     failed_ids: set[str] = field(default_factory=set)
@@ -78,9 +78,9 @@ class Rewinds:
         self._limits = limits_of(settings)
 
     async def preview(self, person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Preview:
-        """Return what a rewind would change. Raises: see `rewinding.job_for`.
+        """Return what a rewind would change. If `moment` is None, preview undoing the drive's last rewind.
 
-        If `moment` is None, the rewind undoes the drive's last rewind.
+        Raises: see `rewinding.job_for`.
         """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
         changes, reaches_others, change_token = await self._db.read(rewinding.preview, job)
@@ -106,10 +106,12 @@ class Rewinds:
         return await self._work_on(job, if_match)
 
     async def resume(self, person: Person, rewind_id: int) -> Outcome:
-        """Continue the rewind of an earlier outcome, and never begin another. Raises: see `rewinding.begun_job`.
+        """Continue the rewind that an earlier request returned, without ever starting a new one.
 
-        A phone may sleep between two calls, while the job queue finishes its rewind. A new rewind would then trash what
-        was saved meanwhile.
+        A phone may sleep between two requests while the job queue finishes its rewind. Starting a new rewind would then
+        move anything saved in the meantime to the trash.
+
+        Raises: see `rewinding.begun_job`.
         """
         job, is_finished = await self._db.read(rewinding.begun_job, person, rewind_id)
         if not is_finished:
@@ -118,11 +120,14 @@ class Rewinds:
         return Outcome(rewind_id, left_count, is_finished=True)
 
     async def dismiss(self, person: Person, key_id: str) -> None:
-        """End the report of a mass change, because it was intended."""
+        """Dismiss a mass change report because the change was intentional."""
         await self._db.run(mass_changes.dismiss, person, key_id)
 
     async def round(self) -> None:
-        """Report mass changes, continue interrupted rewinds, and end old holds and states. Upkeep calls this."""
+        """Report mass changes, resume interrupted rewinds, and delete expired holds and undo log rows.
+
+        Called on each maintenance run.
+        """
         await self._jobs.run_due(jobs.MASS_CHANGE, self._count_changes)
         await self._jobs.run_due(jobs.REWIND, self._continue)
         await self._db.run(holds.end_expired)
@@ -134,7 +139,7 @@ class Rewinds:
 
     async def _continue(self, account_id: str) -> None:
         if job := await self._db.run(rewinding.abandoned, account_id):
-            # A later rewind has taken over the queued job, too.
+            # If a later rewind has superseded this one, it has also taken over the queued job.
             with suppress(RewindSuperseded):
                 await self._work_on(job)
 
@@ -147,25 +152,25 @@ class Rewinds:
             while True:
                 plan = await self._db.read(rewinding.plan, job, work.failed_ids, if_match)
                 if job.is_undo and plan.was_rewinding and not plan.steps:
-                    # There is nothing to take back yet, but the running rewind must stop.
+                    # There's nothing to undo yet, but the running rewind must still be stopped.
                     progress = await self._db.run(rewinding.take, plan, [], self._limits)
                     if progress.needs_new_plan:
                         continue
                 left_count = await self._carry_out(plan, work)
                 if left_count == 0:
-                    # A plan withholds the changes that would show something new to a share or link.
+                    # A plan withholds changes that would reveal something new to a share or link.
                     is_complete = not plan.withholds and not work.failed_ids
                     break
                 if work.taken_count >= STEPS_PER_CALL:
                     return Outcome(job.began_at, left_count, is_finished=False)
         except Missing:
-            # The folder was deleted meanwhile, which ends its rewind.
+            # The folder has since been deleted, so the rewind is over.
             pass
         await self._db.run(rewinding.finish, job, is_complete=is_complete)
         return Outcome(job.began_at, left_count + len(work.failed_ids), is_finished=True)
 
     async def _carry_out(self, plan: Plan, work: _Work) -> int:
-        """Take the steps of a plan while it holds and the call may last. Return how many were not taken."""
+        """Apply a plan's steps until it needs replanning or the call's limit is reached. Return how many remain."""
         position = 0
         while position < len(plan.steps) and work.taken_count < STEPS_PER_CALL:
             steps = plan.steps[position : position + STEPS_AT_ONCE]

@@ -1,4 +1,4 @@
-"""Find files and folders: by name, type, size and age, photos by date, recent files and favourites."""
+"""Search for files and folders by name, type, size and age, and list photos by date, recent files and favourites."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 MIME_BYTES = 255
 
-# A page token holds no negative numbers, but a photo may be older than 1970. So times are shifted by this amount.
+# The offset added to timestamps in page tokens. A token can't contain negative numbers, but a photo may predate 1970.
 BEFORE_1970 = MAX_NUMBER // 2
 
 
 @dataclass(frozen=True)
 class Question:
-    """The search terms of a request. "" and 0 match anything."""
+    """A request's search terms. "" and 0 match anything."""
 
     name: str
     kind: str
@@ -49,7 +49,7 @@ class Searching:
     async def search(
         self, person: Person, folder_id: str, question: Question, page_size: int, page_token: str
     ) -> tuple[list[Found], str]:
-        """Return a page of the matches below a folder, and the next page's token ("" after the last).
+        """Return a page of matches under a folder, and the next page token ("" at the end).
 
         Raises: InvalidField, Missing.
         """
@@ -59,23 +59,23 @@ class Searching:
         return found, write_token(last) if last else ""
 
     async def photo_months(self, person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
-        """Return the months that have photos with their numbers, the newest first. Raises: Missing."""
+        """Return each month that has photos, with its photo count, newest first. Raises: Missing."""
         return await self._db.read(timeline.months, person, wanted)
 
     async def photos(
         self, person: Person, wanted: PhotoFilter, page_size: int, page_token: str
     ) -> tuple[list[Found], str]:
-        """Return a page of pictures and videos as `search` does, the newest first."""
+        """Return a page of pictures and videos, newest first, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         found, last = await self._db.read(timeline.page, person, wanted, place_of(page_token), limit)
         return found, token_of(last)
 
     async def photo_details(self, person: Person, file_id: str) -> details.PhotoDetails:
-        """Return a photo's caption, and the video of a Live Photo. Raises: Missing."""
+        """Return a photo's caption and, for a Live Photo, its video. Raises: Missing."""
         return await self._db.read(details.of_photo, person, file_id)
 
     async def set_captions(self, person: Person, by_file_id: dict[str, Caption], *, keeps_existing: bool) -> list[str]:
-        """Do as `captions.store`. Raises: InvalidField."""
+        """Store photo captions; see `captions.store`. Raises: InvalidField."""
         if len(by_file_id) > MAX_PER_CALL:
             raise InvalidField(field="captions", reason=f"must have at most {MAX_PER_CALL} items")
         return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing)
@@ -83,40 +83,40 @@ class Searching:
     async def set_photo_date(
         self, person: Person, file_id: str, taken_at: int | None, *, keeps_correction: bool
     ) -> None:
-        """Do as `dating.correct`."""
+        """Correct the date a photo was taken; see `dating.correct`."""
         await self._db.run(dating.correct, person, file_id, taken_at, keeps_correction=keeps_correction)
 
     async def recent(self, person: Person, page_size: int, page_token: str) -> tuple[list[Found], str]:
-        """Return a page of the person's files as `search` does, the last one stored first."""
+        """Return a page of the user's files, most recently stored first, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         found, last = await self._db.read(searching.recent, person, place_of(page_token), limit)
         return found, token_of(last)
 
     async def favourites(self, person: Person, page_size: int, page_token: str) -> tuple[list[Found], str]:
-        """Return a page of the person's favourites as `search` does."""
+        """Return a page of the user's favourites, paginated like `search`."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         (after,) = read_token(page_token, str) or ("",)
         found, last = await self._db.read(searching.favourite, person, after, limit)
         return found, write_token(last) if last else ""
 
     async def set_favourite(self, person: Person, entry_id: str, *, is_favourite: bool) -> None:
-        """Mark a file or folder as a favourite of the person, or remove the mark. Raises: Missing."""
+        """Add a file or folder to the user's favourites, or remove it. Raises: Missing."""
         await self._db.run(partial(favourites.mark, is_favourite=is_favourite), person, entry_id)
 
 
 def token_of(place: tuple[int, str] | None) -> str:
-    """Return the page token for a moment and an ID, or "" at the end of a list."""
+    """Encode a (timestamp, ID) cursor as a page token. Return "" at the end of a list."""
     return write_token(place[0] + BEFORE_1970, place[1]) if place else ""
 
 
 def place_of(page_token: str) -> tuple[int, str] | None:
-    """Return the moment and the ID in a page token. Raises: InvalidField."""
+    """Decode a page token into a (timestamp, ID) cursor. Raises: InvalidField."""
     place = read_token(page_token, int, str)
     return (place[0] - BEFORE_1970, place[1]) if place else None
 
 
 def _filter_of(question: Question) -> SearchFilter:
-    """Check the search terms and return them as a filter. Raises: InvalidField."""
+    """Validate the search terms and convert them to a filter. Raises: InvalidField."""
     if question.kind not in {"", "file", "folder"}:
         raise InvalidField(field="kind", reason="must be file or folder")
     if question.larger_than < 0:

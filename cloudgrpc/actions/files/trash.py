@@ -1,4 +1,4 @@
-"""List and restore entries of the trash, and delete them on request or by age. Their rows are removed in batches."""
+"""List and restore trashed entries, and delete them on request or when they expire. Rows are removed in batches."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
 
-# One transaction deletes only this many entries, because each may be a large folder.
+# Entries deleted per transaction. Kept small because each entry may be a large folder.
 TAKEN_AT_ONCE = 100
 
-# One transaction restores only this many entries, because others cannot write meanwhile.
+# Entries restored per transaction. Kept small because the transaction blocks other writers.
 RESTORED_AT_ONCE = 25
 
-# One transaction removes only this many rows, so that others can write between two batches.
+# Rows removed per transaction, so that other writers get a turn between batches.
 SWEPT_AT_ONCE = 250
 
 DAY_US = 86_400_000_000
@@ -41,7 +41,7 @@ DAY_US = 86_400_000_000
 
 @dataclass(frozen=True)
 class TrashedEntry:
-    """An entry of the trash, and when it will be deleted permanently (microseconds since 1970)."""
+    """An entry in the trash, and when it will be permanently deleted (in microseconds since 1970)."""
 
     trashed: Trashed
     ends_at: int
@@ -71,9 +71,9 @@ class Trash:
         return await self._db.run(trash.restore, person, entry_id, place, self._limits)
 
     async def restore_since(self, person: Person, since: int, key_id: str = "") -> Restored:
-        """Restore everything that was deleted at the moment `since` or later, in batches.
+        """Restore everything that was deleted at or after the timestamp `since`, in batches.
 
-        With `key_id`, restore only what this access key deleted.
+        If `key_id` is given, restore only what was deleted with that access key.
         """
         total = trash.Restored()
         after = None
@@ -86,7 +86,7 @@ class Trash:
                 return total
 
     async def purge(self, person: Person, entry_id: str) -> None:
-        """Permanently delete one entry of the trash. Raises: NotInTrash."""
+        """Permanently delete one entry from the trash. Raises: NotInTrash."""
         await self._db.run(trash.purge, person, entry_id)
         await finish_deletions(self._db, person.account_id)
 
@@ -111,7 +111,7 @@ class Trash:
         return trash.Emptied(entries, size)
 
     async def end_old(self) -> None:
-        """Permanently delete entries that were in the trash for too long. Upkeep calls this every round."""
+        """Permanently delete expired entries from the trash. Called on every maintenance run."""
         ended = 0
         while due := await self._db.read(trash.due, self._age_us, TAKEN_AT_ONCE):
             ended += await self._db.run(trash.end, due, self._age_us)
@@ -119,7 +119,10 @@ class Trash:
             log.info("permanently deleted %d expired items from the trash", ended)
 
     async def sweep(self, owner_id: str = "") -> None:
-        """Remove the rows of permanently deleted entries, in one drive or in all. Upkeep calls this every round."""
+        """Remove the rows of permanently deleted entries, in one drive or all drives.
+
+        Called on every maintenance run.
+        """
         await finish_deletions(self._db, owner_id)
         while await self._db.run(purging.sweep, SWEPT_AT_ONCE, owner_id):
             pass

@@ -1,4 +1,4 @@
-"""List, restore and delete versions of files, and delete the oldest ones beyond the configured number."""
+"""List, restore and delete file versions, and prune the oldest ones that exceed the configured limit."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
 
-# One transaction prunes this many files.
+# Files pruned per transaction.
 PRUNED_AT_ONCE = 100
 
-# One round examines this many versions.
+# Versions examined per maintenance run.
 EXAMINED_AT_ONCE = 5000
 
-# `end_old` pauses for this long between two checks of all files.
+# How long `end_old` pauses after a full scan of all files.
 CHECK_EVERY_S = 3600.0
 
 
@@ -35,7 +35,7 @@ class Versions:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._keep = settings.keep_versions
-        # The check continues after this file.
+        # The last file examined. The scan resumes after it.
         self._examined_id = ""
         self._rest_until = 0.0
 
@@ -47,7 +47,7 @@ class Versions:
         return found, write_token(last) if last is not None else ""
 
     async def restore(self, person: Person, file_id: str, number: int, expected_version: int | None) -> int:
-        """Make an older version the newest again, and return its new number. Raises: see `versions.restore`."""
+        """Make a previous version current again and return its new number. Raises: see `versions.restore`."""
         return await self._db.run(versions.restore, person, file_id, number, expected_version, self._keep)
 
     async def delete(self, person: Person, file_id: str, number: int, if_match: str = "") -> None:
@@ -70,16 +70,19 @@ class Versions:
         return versions.Deleted(sum(one.versions for one in batches), sum(one.freed_bytes for one in batches))
 
     async def drop_extra(self) -> None:
-        """Delete the extra versions whose storage other data has taken. Upkeep calls this every round."""
+        """Delete extra versions that no longer fit in their owner's unused quota.
+
+        Called on every maintenance run.
+        """
         for owner_id in await self._db.read(versions.short_of_storage):
             while await self._db.run(versions.drop_extra, owner_id, PRUNED_AT_ONCE) == PRUNED_AT_ONCE:
                 pass
 
     async def end_old(self) -> None:
-        """Delete versions beyond the number that is kept. Upkeep calls this every round.
+        """Delete versions that exceed the configured limit. Called on every maintenance run.
 
-        Each upload already deletes the surplus versions of its file. Others exist only after the setting was lowered,
-        so a round examines only some files, and the check rests for an hour after the last one.
+        Each upload already prunes its own file, so excess versions exist only after the limit has been lowered. That's
+        why each run examines only some of the files, and the scan pauses for an hour after the last file.
         """
         if clock.monotonic() < self._rest_until:
             return

@@ -1,1 +1,1 @@
-"""Public links, as their owners, their visitors and operators use them."""
+"""Public link actions for owners, visitors and admins."""

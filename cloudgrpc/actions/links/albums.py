@@ -1,4 +1,4 @@
-"""Manage albums, as their owner."""
+"""Album actions for the album's owner."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.albums import ListedAlbum
 
-# One page lists at most this many albums, or members of an album.
+# The maximum page sizes for albums and album members.
 MAX_ALBUMS = 100
 MAX_MEMBERS = 1000
 
@@ -35,7 +35,7 @@ class Albums:
     async def change(
         self, person: Person, album_id: str, name: str | None, added: Sequence[str], removed: Sequence[str]
     ) -> ListedAlbum:
-        """Rename an album unless `name` is None, and change its members. Raises: see `albums.change`."""
+        """Change an album's members, and rename it unless `name` is None. Raises: see `albums.change`."""
         name = "" if name is None else check_album_name(name)
         # Removing a member of an album with a link takes several statements, so a long list goes in steps.
         *earlier_batches, last_batch = list(batches(removed)) or [[]]
@@ -58,7 +58,7 @@ class Albums:
         return found, write_token(*last) if last else ""
 
     async def members(self, person: Person, album_id: str, size: int, token: str) -> tuple[list[Found], str]:
-        """Return a page of an album, which may be empty although more follow. Raises: AlbumUnknown."""
+        """Return a page of album members, which may be empty even if more follow. Raises: AlbumUnknown."""
         limit = check_page_size(size, MAX_MEMBERS, MAX_MEMBERS)
         (after,) = read_token(token, int) or (0,)
         found, last = await self._db.read(albums.members_with_motions, person, album_id, after, limit)

@@ -1,4 +1,4 @@
-"""Send copies of pictures and videos without the position where they were taken. Nothing is stored for that."""
+"""Strip the location from pictures and videos as they are downloaded. The stripped copies aren't stored."""
 
 from __future__ import annotations
 
@@ -25,29 +25,31 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
-# The results for this many versions are cached, because a player asks for many ranges of one video.
+# The number of versions whose results are cached, because a player requests many ranges of the same video.
 REMEMBERED = 256
 
-# Only this many files are examined at once, because each holds up to two chunks outside the memory budget.
+# Limited because each file being examined keeps up to two chunks in memory outside the memory budget.
 AT_ONCE = 3
 
-# The search for the position in one file may read this many chunks.
+# The maximum number of chunks to read while searching one file for its location.
 MAX_FETCHES = 64
 
 
 class CleanDownloads(Downloads):
-    """Downloads whose every byte passes `core.photos.position`. A copy may be shorter, and has no digest."""
+    """Downloads that pass every byte through `core.photos.position`. A stripped copy may be shorter, and has no
+    digest.
+    """
 
     def __init__(self, parts: Parts, fetches: Fetches) -> None:
         super().__init__(parts, fetches)
-        # The keys are version IDs. The value is None if the version cannot be cleaned.
+        # Keyed by version ID. The value is None if the version's location can't be stripped.
         self._known: OrderedDict[str, Cleaning | None] = OrderedDict()
         self._turns = asyncio.Semaphore(AT_ONCE)
 
     async def open(
         self, person: Person, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
     ) -> Opened:
-        """Raises: also PositionStays."""
+        """Open the stripped copy of a file. Raises: PositionStays, and see `Downloads.open`."""
         opened = await super().open(person, file_id, version, offset, length)
         size_bytes = (await self._cleaning(opened.file)).size_bytes
         copy = replace(opened.file, size_bytes=size_bytes, digest="")
@@ -68,7 +70,7 @@ class CleanDownloads(Downloads):
         return None
 
     async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
-        """Leave out also the files that cannot be cleaned, which `open` reports."""
+        """Return stripped copies, also skipping files that can't be stripped. `open` reports the error for those."""
         copies = []
         for file, content in await super().batch(person, file_ids):
             with suppress(position.Uncleanable):
@@ -77,10 +79,10 @@ class CleanDownloads(Downloads):
         return copies
 
     async def _cleaning(self, file: File) -> Cleaning:
-        """Return the edits that remove a file's position, from the cache if possible. Raises: PositionStays."""
+        """Return the edits that strip a file's location, from the cache if possible. Raises: PositionStays."""
         if file.version_id not in self._known:
             async with self._turns:
-                # Another request may have examined the same file during the wait.
+                # Another request may have examined the same file while this one was waiting.
                 if file.version_id not in self._known:
                     self._known[file.version_id] = await self._examine(file)
         self._known.move_to_end(file.version_id)
@@ -92,9 +94,9 @@ class CleanDownloads(Downloads):
         return cleaning
 
     async def _examine(self, file: File) -> Cleaning | None:
-        """Find the edits that remove a file's position, or return None if the file cannot be cleaned.
+        """Find the edits that strip a file's location, or return None if it can't be stripped.
 
-        Only the chunks that the parser asks for are fetched, at most MAX_FETCHES, and the last two stay in memory.
+        Only the chunks that the parser asks for are fetched, up to `MAX_FETCHES`, and the last two are kept in memory.
         """
         held = dict[int, bytes]()
         fetches = 0
@@ -114,7 +116,7 @@ class CleanDownloads(Downloads):
             return held[number]
 
         async def read(offset: int, length: int) -> bytes:
-            # Thousands of reads within one chunk must not hold up other calls.
+            # Yield to the event loop, so that thousands of reads within one chunk don't block other requests.
             await asyncio.sleep(0)
             data = b""
             end = min(offset + length, file.size_bytes)
@@ -130,7 +132,7 @@ class CleanDownloads(Downloads):
 
 
 async def clean_jpeg(picture: bytes) -> bytes:
-    """Return a thumbnail without a position, which one from a client may have. Raises: Missing."""
+    """Strip the location from a thumbnail, since one supplied by a client may contain it. Raises: Missing."""
     try:
         return await _cleaned("", "image/jpeg", picture)
     except position.Uncleanable as error:
@@ -139,7 +141,7 @@ async def clean_jpeg(picture: bytes) -> bytes:
 
 async def _cleaned(name: str, mime_type: str, content: bytes) -> bytes:
     async def read(offset: int, length: int) -> bytes:
-        # As in `_examine`, many reads must not hold up other calls.
+        # As in `_examine`, yield so that many reads don't block other requests.
         await asyncio.sleep(0)
         return content[offset : offset + length]
 

@@ -1,4 +1,4 @@
-"""Manage public links, as their owner or as an operator."""
+"""Public link management for owners and admins."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.reports import Decision, Handled, ListedReport
     from cloudgrpc.meta.links.traffic import AccountTraffic
 
-    # These are the fields of the proto's LinkOptions that are set.
+    # The fields that are set in a LinkOptions protobuf message.
     Options = Mapping[str, Any]
 
 MAX_PAGE_SIZE = 500
@@ -44,7 +44,7 @@ REVIEW_US = 3_600_000_000
 
 
 class Links:
-    """`page`: the address of the drive's page, "" if there is none."""
+    """Manages public links. `page` is the web app's URL, or "" if there is no web app."""
 
     def __init__(self, database: Database, settings: Settings, key: LinkKey, passwords: Passwords, page: str) -> None:
         self.is_enabled = settings.enabled and bool(page)
@@ -55,7 +55,7 @@ class Links:
         self.page = page
 
     def address(self, link: ListedLink) -> str:
-        """Return what visitors open, or "" if the digest key was replaced since the link was created."""
+        """Return the link's URL, or "" if the digest key has been replaced since the link was created."""
         token = self._key.token(link.sealed_token)
         return token and f"{self.page}{JOIN_PATH if link.terms.is_invitation else PATH}{token}"
 
@@ -80,17 +80,17 @@ class Links:
 
     async def change(self, person: Person, link_id: str, options: Options) -> ListedLink:
         link = await self._db.run(links.change, person, link_id, await self._chosen(person, options), self.policy)
-        # Open uploads that the link no longer allows end now, which frees the quota that they reserved.
+        # Abort any open uploads that the link no longer allows, to free the quota they reserved.
         await self._db.run(lapsed.end, person.account_id)
         return link
 
     async def end(self, person: Person, link_id: str) -> None:
         await self._db.run(links.end, person, link_id)
-        # Open uploads that the link no longer allows end now, which frees the quota that they reserved.
+        # Abort the link's open uploads, to free the quota they reserved.
         await self._db.run(lapsed.end, person.account_id)
 
     async def invitation(self, person: Person, link: str) -> Invitation:
-        """Return what an invitation link offers. `link`: its address or its token. Raises: LinkEnded."""
+        """Return what an invitation link offers. `link` is its URL or token. Raises: LinkEnded."""
         return await self._db.read(joining.find, person, self._invitation_digest(link))
 
     async def join(self, person: Person, link: str) -> Invitation:
@@ -106,13 +106,13 @@ class Links:
         return found, write_token(*last) if last else ""
 
     async def everybodys(self, user: str, link: str, size: int, token: str) -> tuple[list[ListedLink], str]:
-        """Return a page for an operator. `link`: an ID or an address. Raises: UserUnknown, InvalidField."""
+        """Return a page of links for an admin. `link` is an ID or URL. Raises: UserUnknown, InvalidField."""
         limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         found, last = await self._db.read(links.everybodys, _filter(user, link), read_token(token, int, str), limit)
         return found, write_token(*last) if last else ""
 
     async def end_as_operator(self, user: str, link: str, operator: str) -> int:
-        """End one link or all of an account, and return their number. Raises: LinkUnknown, UserUnknown."""
+        """Disable one link or all of an account's links, and return the count. Raises: LinkUnknown, UserUnknown."""
         if not user and not link:
             raise InvalidField(field="link", reason="is required unless user is specified")
         count = 0
@@ -123,11 +123,11 @@ class Links:
         return count
 
     async def reports(self, user: str) -> tuple[list[ListedReport], list[AccountTraffic]]:
-        """Return `reports.listed` and `traffic.busiest`. Raises: UserUnknown."""
+        """Return the link reports and the busiest accounts' traffic. Raises: UserUnknown."""
         return await self._db.read(lambda: (reports.listed(user), traffic.busiest(user)))
 
     async def handle_report(self, link: str, decision: Decision, operator: str) -> Handled:
-        """Carry out an operator's decision about the link with this ID or address. Raises: see `reports.handle`."""
+        """Apply an admin's decision to the link with this ID or URL. Raises: see `reports.handle`."""
         reason = decision.reason.strip()
         lacks_reason = decision.action in {"take_down", "suspend"} and not reason
         if lacks_reason or len(reason) > REASON_LETTERS or not is_one_line(reason):
@@ -135,7 +135,7 @@ class Links:
         return await self._db.run(reports.handle, _filter("", link), replace(decision, reason=reason), operator)
 
     def review_address(self, link_id: str) -> str:
-        """Return the address at which an operator opens a link, after `handle_report` has allowed the review."""
+        """Return the URL where an admin can review a link, once `handle_report` has allowed the review."""
         return self.page + PATH + self._key.review_token(link_id, clock.wall_us() + REVIEW_US)
 
     async def concerns(self) -> list[Concern]:
@@ -147,7 +147,7 @@ class Links:
         return token_digest(token_in(link) or link)
 
     async def _chosen(self, person: Person, options: Options) -> dict[str, Any]:
-        """Convert a request's options to their stored form: the expiry in microseconds, and the password hashed."""
+        """Convert a request's options to their stored form, with the expiry in microseconds and a password hash."""
         chosen = dict(options)
         if (until := chosen.pop("until", None)) is not None:
             chosen["until_at"] = units.micros_of(until, "until") if until else None

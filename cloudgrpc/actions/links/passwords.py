@@ -1,4 +1,4 @@
-"""Hash and check the passwords of links one at a time, so that guessing occupies at most one core."""
+"""Hash and check link passwords one at a time, so that password guessing can occupy at most one core."""
 
 from __future__ import annotations
 
@@ -24,32 +24,32 @@ if TYPE_CHECKING:
 
 MAX_LETTERS = 200
 
-# This many parties must guess at full speed to lock everybody out of a link.
+# The number of clients that would have to guess at full speed to lock everyone out of a link.
 GUESSERS = 100
 
-# One account may cause this many hashes, which take two minutes of a core.
+# The limit per account. This many hashes take two minutes on one core.
 HASHES_PER_HOUR = 600
 
-# One party may have this many passwords checked that need a hash.
+# The limit per client on password checks that require hashing.
 CHECKS_PER_HOUR = 120
 
 MAX_REMEMBERED = 10_000
 
 
 class Passwords:
-    """`tries_per_hour`: wrong passwords for one link from one party."""
+    """Hashes and checks link passwords. `tries_per_hour` limits wrong passwords per link and client."""
 
     def __init__(self, database: Database, tries_per_hour: int) -> None:
         self._db = database
         self._tries = tries_per_hour
         self._turn = asyncio.Lock()
         self._link_turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
-        # Stored form -> keyed digest of the right password. A link for 500 people then costs one hash, not 500.
+        # Stored hash -> keyed digest of the correct password. A link used by 500 people then costs one hash, not 500.
         self._remembered: dict[str, bytes] = {}
         self._key = secrets.token_bytes(32)
 
     async def hash(self, account_id: str, password: str) -> str:
-        """Return the stored form of a password, "" for none. Raises: InvalidField, TooManyTries."""
+        """Return the password's hash, or "" for an empty password. Raises: InvalidField, TooManyTries."""
         if not password:
             return ""
         if len(password) > MAX_LETTERS or password.isspace():
@@ -59,10 +59,10 @@ class Passwords:
             return await asyncio.to_thread(hash_password, password, secrets.token_bytes(16))
 
     async def check(self, link_id: str, password: str, stored: str) -> None:
-        """Check what a visitor typed. Raises: LinkPasswordWrong, TooManyTries."""
+        """Check the password that a visitor entered. Raises: LinkPasswordWrong, TooManyTries."""
         what = f"link {link_id} tries"
         guesses = [*wrong_guesses(what, VISITOR.get(), self._tries), per_hour(what, self._tries * GUESSERS)]
-        # Without this lock, parallel guesses would pass the limit.
+        # Without this lock, concurrent guesses could exceed the limit.
         async with self._link_turns.setdefault(link_id, asyncio.Lock()):
             if wait_us := await self._db.read(rate_limits.wait, guesses):
                 raise TooManyTries(seconds=in_seconds(wait_us))
@@ -71,7 +71,7 @@ class Passwords:
                 raise LinkPasswordWrong
 
     async def _is_right(self, password: str, stored: str) -> bool:
-        """Compare a password with its stored hash. Once the right one is known, a cheap keyed digest is used."""
+        """Compare a password with its stored hash, or with a cheap keyed digest once the correct one is known."""
         digest = hmac.digest(self._key, normalized(password), "sha256")
         if stored in self._remembered:
             return hmac.compare_digest(digest, self._remembered[stored])

@@ -1,6 +1,6 @@
-"""Decide what the visitor of a public link may do.
+"""Decide what a public link's visitors may do.
 
-Visitors name files by their path below the link, never by ID, and act as a `Guest` whose root is the linked entry.
+Visitors refer to files by their path within the link, never by ID, and act as a `Guest` whose root is the linked entry.
 """
 
 from __future__ import annotations
@@ -52,20 +52,20 @@ UNLOCKED_DAYS = 7
 REPORTS_PER_HOUR = 5
 NOTE_LETTERS = 800
 
-# The random part of a visitor's cookie has this length, and so has its signature.
+# The length of the random part of a visitor's cookie, and also of its signature.
 BROWSER_LETTERS = 32
 
-# Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
+# Bytes are counted in steps before they're sent, so a crash or dropped connection costs a download one step.
 STEPS = 64
 MIN_STEP_BYTES = 1 << 20
 
 
 @dataclass(frozen=True)
 class Visit:
-    """A request that was let in. `browser`: the visitor's cookie, "" unless the link gave it out."""
+    """An authorised request. `browser` is the visitor's cookie, or "" if they have none issued by this link."""
 
     link: OpenLink
-    # These are the names of the path below the link.
+    # The segments of the path within the link.
     names: list[str]
     entry: File | Folder
     browser: str
@@ -76,14 +76,14 @@ class Visit:
 
     @property
     def may_upload(self) -> bool:
-        """Whether files can be sent here. An album takes them, but the folders in it do not."""
+        """Whether files can be uploaded here. An album accepts uploads, but the folders in it don't."""
         is_in_album = self.link.guest.is_of_album and bool(self.names)
         return self.link.terms.may_upload and isinstance(self.entry, Folder) and not is_in_album
 
 
 @dataclass(frozen=True)
 class DroppedFile:
-    """What a visitor says about a file. `request_id` makes a repeated request harmless; "" for none."""
+    """A visitor's description of an uploaded file. `request_id` makes retries idempotent, and may be ""."""
 
     sender: str
     name: str
@@ -103,7 +103,7 @@ class Visits:
         self._is_enabled = is_enabled
 
     async def find(self, token: str) -> OpenLink:
-        """Return a link, which may still be locked. Raises: LinkEnded."""
+        """Return the link for a token, without checking its password. Raises: LinkEnded."""
         if not self._is_enabled:
             raise LinkEnded
         link_id, until_at = self._key.reviewed(token)
@@ -118,28 +118,28 @@ class Visits:
         return link
 
     async def report(self, token: str, path: str, note: str) -> None:
-        """Queue a path below a link for the operators, without its password. Raises: LinkEnded, TooManyCalls."""
+        """Report a path within a link to the admins. No password is needed. Raises: LinkEnded, TooManyCalls."""
         line = " ".join("".join(one if one.isprintable() else " " for one in note[:NOTE_LETTERS]).split())
         limits = wrong_guesses("reports", VISITOR.get(), REPORTS_PER_HOUR)
         await self._db.run(reports.add, token_digest(token), path, line, limits)
 
     async def cover(self, visit: Visit, tiles: list[Item]) -> Item | None:
-        """Do as `contents.cover`."""
+        """Return the picture to use in link previews. See `contents.cover`."""
         return await self._db.read(contents.cover, visit.link.guest, tiles) if tiles else None
 
     async def given(self, visit: Visit, items: list[Item]) -> list[Item]:
-        """Leave out the files that the link withholds."""
+        """Filter out the files that the link won't serve."""
         withheld = await self._db.read(contents.withheld, visit.link.guest, [item.entry for item in items])
         return [item for item in items if item.entry not in withheld]
 
     async def unlock(self, link: OpenLink, password: str) -> str:
-        """Check a password, and return the proof that `enter` takes. Raises: LinkPasswordWrong, TooManyTries."""
+        """Check a password and return the proof to pass to `enter`. Raises: LinkPasswordWrong, TooManyTries."""
         if link.terms.password_hash:
             await self._passwords.check(link.link_id, password, link.terms.password_hash)
         return self._proof(link, 0)
 
     async def enter(self, link: OpenLink, path: str, proof: str, browser: str) -> Visit:
-        """Find what a visitor asks for. Raises: LinkLocked, Missing, InvalidField."""
+        """Check the visitor's access and look up the requested path. Raises: LinkLocked, Missing, InvalidField."""
         valid = (self._proof(link, age_days).encode() for age_days in range(UNLOCKED_DAYS + 1))
         if link.terms.password_hash and not any(hmac.compare_digest(proof.encode(), one) for one in valid):
             raise LinkLocked
@@ -151,20 +151,20 @@ class Visits:
         return Visit(link, names, entry, browser if is_ours else "")
 
     async def album_page(self, visit: Visit, page_token: str, limit: int) -> tuple[list[Item], str]:
-        """Return members of the link's album, and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of album members and the next page's token ("" after the last). Raises: InvalidField."""
         (after,) = read_token(page_token, int) or (0,)
         found, last = await self._db.read(contents.album_page, visit.link.guest, after, limit)
         return found, write_token(last) if last else ""
 
     async def above(self, visit: Visit) -> str:
-        """Return the name of the folder that contains the entry, or of the link."""
+        """Return the name of the entry's parent folder, or the link's name for a top-level entry."""
         if len(visit.names) == 2 and visit.link.guest.is_of_album:
             return (await self._db.read(contents.resolve, visit.link.guest, visit.names[:1])).name
         return [visit.link.name, *visit.names][:-1][-1] if visit.names else ""
 
     async def neighbour(self, visit: Visit, file: File, *, backwards: bool) -> str:
-        """Return the last part of the address of the next or the previous picture or video, or ""."""
-        # A link to a single file shows nothing beside it.
+        """Return the last URL segment of the next or previous picture or video, or "" if there is none."""
+        # A link to a single file doesn't expose the files next to it.
         if not visit.names:
             return ""
         return await self._db.read(contents.neighbour, visit.link.guest, visit.names, file, backwards=backwards)
@@ -180,15 +180,15 @@ class Visits:
                 await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
 
     async def check_not_used_up(self, visit: Visit) -> None:
-        """Check that a download is left, or that one was this browser's. Raises: LinkUsedUp."""
+        """Check that the link has downloads left, or that this browser already started one. Raises: LinkUsedUp."""
         link = visit.link
         if link.is_used_up and not await self._db.read(visits.has_begun, link.link_id, self._downloader(visit)):
             raise LinkUsedUp(most=link.terms.max_downloads)
 
     async def check_may_download(self, visit: Visit, *, has_tag: bool) -> None:
-        """Check that a download is left, or that the visitor may resume one. Raises: LinkUsedUp.
+        """Check that the link has downloads left, or that the visitor may resume one. Raises: LinkUsedUp.
 
-        `has_tag` means that the request names the file's ETag, which only an earlier download can have revealed.
+        `has_tag` means that the request includes the file's ETag, which can only be known from an earlier download.
         """
         link = visit.link
         who = self._downloader(visit, has_tag=has_tag)
@@ -198,11 +198,12 @@ class Visits:
     async def begin_download(
         self, visit: Visit, portion: Portion, *, has_tag: bool, is_preview: bool
     ) -> Callable[[int], Awaitable[None]]:
-        """Count a download, and return a check to call with the length of each piece before it is sent.
+        """Count a download, and return a callback to call with each piece's length before sending it.
 
-        A preview counts only if downloads are limited. Both this and the check raise: LinkEnded, LinkUsedUp.
+        Previews only count if downloads are limited. `has_tag` means that the request includes the file's ETag, so it
+        may be resuming an earlier download.
 
-        `has_tag` means that the request names the file's ETag, and so may resume an earlier download.
+        Both this method and the callback raise: LinkEnded, LinkUsedUp.
         """
         link = visit.link
         step = max(MIN_STEP_BYTES, portion.length // STEPS)
@@ -231,7 +232,7 @@ class Visits:
         return check
 
     async def check_may_upload(self, visit: Visit) -> None:
-        """Raises: LinkEnded, LinkUsedUp."""
+        """Check that the visitor may upload here. Raises: LinkEnded, LinkUsedUp."""
         if not visit.may_upload:
             raise LinkEnded
         await self.check_not_used_up(visit)
@@ -245,18 +246,18 @@ class Visits:
             raise LinkFull from error
 
     async def sender(self, visit: Visit) -> Guest:
-        """Return the visitor as the person who continues an upload. Raises: LinkEnded, LinkUsedUp."""
+        """Return the `Guest` that the visitor acts as when continuing an upload. Raises: LinkEnded, LinkUsedUp."""
         await self.check_may_upload(visit)
         return await self._db.read(drops.sender, visit.link.guest)
 
     async def upload_request(self, visit: Visit, file: DroppedFile, stated: Stated | None) -> UploadRequest:
-        """Build the upload of a visitor's file. It runs as the link's guest, under a name made by `dropped_name`."""
+        """Build the upload request for a visitor's file, as the link's guest and with a name from `dropped_name`."""
         link = visit.link
         guest = visit.link.guest
         name = dropped_name(file.sender, file.name)
         if visit.is_album:
             guest = await self._db.run(drops.album_sender, guest, self._uploads.limits)
-        # Many people may share an address, and choose the same request_id.
+        # Many people may share an IP address and choose the same `request_id`.
         sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
         return UploadRequest(
             person=guest,
@@ -264,7 +265,7 @@ class Visits:
             name=name,
             size_bytes=file.size_bytes,
             mime_type=file.mime_type,
-            # Signed, so that it cannot name an upload of the owner or of another visitor.
+            # Signed, so that it can't refer to an upload by the owner or another visitor.
             request_id=file.request_id and self._key.sign("upload", link.link_id, *sender, file.request_id),
             link_id=link.link_id,
             stated_checksums=stated,

@@ -1,1 +1,1 @@
-"""Collect the figures that operators watch: health, throughput and totals."""
+"""Collect monitoring data for admins: health, throughput and totals."""

@@ -1,4 +1,4 @@
-"""Tell the operator about problems on each channel. After a crash a message may be sent twice, but none is lost."""
+"""Alert the admin to problems on every channel. A crash may cause a duplicate message, but never a lost one."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.concerns import Concern
     from cloudgrpc.meta.db import Database
 
-    # This function raises CloudError if it fails.
+    # Raises CloudError if sending fails.
     Send = Callable[[alerts.Message], Awaitable[None]]
 
 log = logging.getLogger(__name__)
@@ -34,9 +34,10 @@ LOOKS_PER_DELAY = 2
 
 
 class Alerts:
-    """`channels`: by a name that stays the same. `probe` asks the outside services for the status.
+    """Sends alerts and weekly reports to the admin.
 
-    `ping` tells an outside watcher that the drive lives. `figures` adds lines to the weekly report.
+    `channels` is keyed by a stable name. `probe` checks external services for the status report. `ping` tells an
+    external monitor that the server is up. `figures` returns extra lines for the weekly report.
     """
 
     def __init__(
@@ -59,14 +60,17 @@ class Alerts:
         self._ping = ping
         self._next_s = 0.0
         self._resumed_at = 0
-        # These are the concerns that were seen last.
+        # The warnings from the last successful status check.
         self._concerns: list[Concern] = []
-        # This copy of each channel's state serves while the database fails.
+        # An in-memory copy of each channel's state, used while the database is unavailable.
         self._states: dict[str, AlertState] = {}
         self._unsaved: set[str] = set()
 
     async def round(self, failure: DatabaseUnavailable | None) -> None:
-        """Send what is due. This needs no database. `failure`: of a write that the caller has just tried."""
+        """Send any alerts that are due, even if the database is unavailable.
+
+        `failure` is the error from a write that the caller has just attempted, or None if it succeeded.
+        """
         if not (self._channels or self._ping) or clock.monotonic() < self._next_s:
             return
         self._next_s = clock.monotonic() + self._delay_s / LOOKS_PER_DELAY
@@ -88,14 +92,14 @@ class Alerts:
                 await self._tell(channel, send, concerns, facts, now)
             except CloudError as error:
                 log.warning("couldn't send an alert by %s: %s", channel, error)
-        # A drive that moves sends no ping, because that would hide the death of the new server.
+        # Don't ping while moving to another server, because that would hide an outage of the new server.
         if self._ping and not failure and status.mode != "moving":
             await self._ping()
 
     async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:
-        """Update one channel's record of problems, and send the alert or the weekly report that is due.
+        """Update a channel's record of problems, and send the alert or weekly report if one is due.
 
-        The message counts as sent only afterwards, so a failed one is tried again.
+        A message is only marked as sent after sending succeeds, so failed messages are retried.
         """
         if channel not in self._unsaved:
             with suppress(DatabaseUnavailable):
@@ -118,7 +122,7 @@ class Alerts:
 
 
 def _facts(status: Status) -> list[str]:
-    """Return the lines about the cluster for the weekly report."""
+    """Return the cluster summary lines for the weekly report."""
     figures = status.figures
     made_at = status.figures.backups.made_at
     revenue = {status.currency: 0} | status.count.revenue

@@ -1,4 +1,4 @@
-"""Add up all files and chunks for each caller, and follow how fast repair goes."""
+"""Count all files and chunks on demand, and track the repair rate."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Census:
-    """Counts files and chunks. `factor`: the wanted number of copies of each chunk."""
+    """Counts files and chunks. `factor` is the replication factor."""
 
     def __init__(self, database: Database, factor: int) -> None:
         self._db = database
@@ -27,7 +27,10 @@ class Census:
         self._trend: list[Sample] = []
 
     async def latest(self) -> Count:
-        """Return a count that began after this call. Callers that wait share one. Raises: DatabaseUnavailable."""
+        """Return a count that was started after this call. Callers that are waiting share the same count.
+
+        Raises: DatabaseUnavailable.
+        """
         asked_at = clock.monotonic()
         async with self._counting:
             if self._last is None or self._began_at <= asked_at:
@@ -43,5 +46,5 @@ class Census:
 
     @property
     def repair_seconds_left(self) -> float:
-        """Return how long the repair will still take: 0 if nothing is missing, below 0 if unknown."""
+        """Return the estimated repair time remaining: 0 if nothing is missing, or negative if unknown."""
         return trends.seconds_left(self._trend)

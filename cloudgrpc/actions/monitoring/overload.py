@@ -1,10 +1,10 @@
-"""Keep an overloaded gateway responsive, by admission control and load shedding.
+"""Keep an overloaded gateway responsive using admission control and load shedding.
 
-Calls about files, which a client can repeat later, begin a few at a time. The others of them wait in a queue here,
-where they cost nothing, instead of in the event loop or at the database. Sign-in, payments and nodes do not enter this
-queue, so they pass all who wait in it. A call that has waited too long is refused with a time to retry.
+File requests, which clients can retry later, are started a few at a time. The rest are queued here, where waiting costs
+nothing, rather than in the event loop or at the database. Sign-in, payment and node requests bypass the queue. A
+request that waits too long is rejected with a retry delay.
 
-The queue is fair between network addresses, so only the sender of a flood has calls refused.
+The queue is fair across IP addresses, so only the client that causes a flood has its requests rejected.
 """
 
 from __future__ import annotations
@@ -24,25 +24,25 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.system.turns import Share
 
-# This many calls may begin in one iteration of the event loop. A call needs about ten iterations.
+# The maximum number of requests started per event loop iteration. A request takes about ten iterations.
 CALLS_PER_ROUND = 16
 
-# While more calls than this wait for the database, an admitted call does not give its turn to the next one.
+# While the database queue is longer than this, admitted requests don't release their slots.
 LONG_QUEUE = 100
 QUEUE_POLL_INTERVAL_S = 0.01
 
 MAX_WAIT_S = 4.0
 
-# Refusals name these delays in rotation, so that the refused clients do not all return at once.
+# Rejections rotate through these retry delays, so that clients don't all retry at the same time.
 RETRY_AFTER_S = (2, 3, 4, 5)
 
-# The operator is warned after this many refusals. The count starts again when there was no refusal for WARNING_S.
+# The number of rejections that triggers an admin warning. The count resets after `WARNING_S` without a rejection.
 WARNING_REFUSALS = 50
 WARNING_S = 900.0
 
 
 class Overload:
-    """Admits the calls of one gateway, and warns the operator when it has to refuse many."""
+    """Controls request admission for one gateway, and warns the admin when many requests are rejected."""
 
     def __init__(self, database: Database) -> None:
         self._db = database
@@ -51,8 +51,8 @@ class Overload:
         self._last_refused_at = -math.inf
 
     async def admit(self, address: str) -> None:
-        """Wait until a call from this network address may begin. Raises: Overloaded."""
-        # At the database, too, this call lets more urgent ones pass.
+        """Wait until a request from this IP address can start. Raises: Overloaded."""
+        # Give this request a lower priority than more urgent ones in the database queue too.
         PATIENCE.set(Patience.FILES)
         turn = self.turns.try_take(account=address)
         if turn is None:
@@ -65,7 +65,7 @@ class Overload:
             await self._db.run(overload_warnings.renew, warning_us)
 
     async def concerns(self) -> list[Concern]:
-        """Return the warning for the operator if any gateway is overloaded."""
+        """Return an admin warning if any gateway is overloaded."""
         if await self._db.read(overload_warnings.is_active):
             return [GatewayOverloaded()]
         return []
@@ -76,9 +76,9 @@ class Overload:
         return self._refusals if calm_s < WARNING_S else 0
 
     async def _wait_for_turn(self, address: str) -> Share:
-        """Wait up to MAX_WAIT_S for a turn. After that, count a refusal and raise Overloaded.
+        """Wait up to `MAX_WAIT_S` for a slot. On timeout, count a rejection and raise Overloaded.
 
-        `Turns` is fair between what it calls accounts. Here the network address takes that role.
+        `Turns` shares its capacity fairly between accounts, so the IP address is passed as the account.
         """
         try:
             async with asyncio.timeout(MAX_WAIT_S):
@@ -90,9 +90,10 @@ class Overload:
             raise Overloaded(seconds=retry_after_s) from None
 
     def _release_soon(self, turn: Share) -> None:
-        """Release the turn in the event loop's next iteration, or later, when the database's queue is short again.
+        """Release the slot on the next event loop iteration, or once the database queue is short again.
 
-        A call does not keep its turn while it runs. The turns limit how fast calls begin, not how many are running.
+        A request doesn't keep its slot while it runs: slots limit the rate at which requests start, not their
+        concurrency.
         """
         loop = asyncio.get_running_loop()
         if self._db.queued > LONG_QUEUE:

@@ -1,4 +1,4 @@
-"""Collect the state of the cluster for operators: totals from the database, and the health of each node."""
+"""Collect the cluster status for admins: totals from the database, and the health of each node."""
 
 from __future__ import annotations
 
@@ -34,20 +34,20 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.monitoring.census import Count
     from cloudgrpc.meta.monitoring.overview import NodeRecord, Overview
 
-# The number of values of a chunk ID's first 8 hex digits. A scrub pass reads the chunks in the order of their random
-# IDs. So the first digits of the last ID show the progress of the pass.
+# The number of possible values for the first 8 hex digits of a chunk ID. IDs are random and a scrub reads chunks in ID
+# order, so the first digits of the last ID it read show its progress.
 SCRUB_IDS = 1 << 32
 
-# An honest node is within its allowed hours every day, so it gives a proof well within this time.
+# An honest node has maintenance hours every day, so it will provide a proof well within this time.
 UNPROVEN_US = 3 * DAY_US
 
 
 @dataclass(frozen=True)
 class NodeView:
-    """A node as operators see it.
+    """A node as shown to admins.
 
-    `copies_left`: copies that a draining node still has to hand over; `drain_seconds_left`: below 0 if unknown.
-    `speeds`: as `Nodes.speeds`. `earned`: as `Nodes.earned`.
+    `copies_left` is the number of copies that still have to be moved off a draining node. `drain_seconds_left` is
+    negative if unknown. See `Nodes.speeds` and `Nodes.earned` for the corresponding fields.
     """
 
     record: NodeRecord
@@ -69,29 +69,29 @@ class NodeView:
 
     @property
     def scrub_progress(self) -> float:
-        """Return how far the running scrub pass is, from 0 to 1. It is 0 if none is running."""
+        """Return the progress of the current scrub from 0 to 1, or 0 if no scrub is running."""
         row = self.record.row
         return int(row.scrub_after[:8] or "0", 16) / SCRUB_IDS if row.scrub_began_at is not None else 0.0
 
 
 @dataclass(frozen=True)
 class Status:
-    """The state of the cluster. `health`: see `cluster_health.health`."""
+    """The cluster status. See `cluster_health.health` for how the health score is calculated."""
 
     figures: Overview
     count: Count
-    # The drive sells in this currency now.
+    # The currency that storage is currently sold in.
     currency: str
-    # The drive sells nothing, and has no payments or vouchers from earlier.
+    # True if the server doesn't sell storage and has no past payments or vouchers.
     has_no_sales: bool
     nodes: list[NodeView]
     quorum: int
     promisable_bytes: int
-    # The accounts share `promisable_bytes`, and the sum of their quotas has no limit.
+    # True if accounts share `promisable_bytes`, with no limit on the sum of their quotas.
     has_shared_space: bool
     zone_safe_bytes: int
     repair_bytes_s: float
-    # This is negative if the time is unknown.
+    # Negative if unknown.
     repair_seconds_left: float
     can_write: bool
     encrypts: bool
@@ -104,7 +104,7 @@ class Status:
 
     @property
     def disk(self) -> dict[str, int]:
-        """Return the parts of the disk space, which add up to the capacity."""
+        """Return a breakdown of disk space that adds up to the total capacity."""
         used = self.disk_used_bytes
         recorded = self.count.disk
         free = max(0, self.figures.capacity_bytes - used)
@@ -118,10 +118,10 @@ class Status:
 
 
 class Overviews:
-    """Collects the state of the cluster.
+    """Collects the cluster status.
 
-    `started_at`: when this gateway started, in microseconds since 1970; `is_key_unsaved`: see `trust.secrets_backup`.
-    `watchers` return the warnings of other components.
+    `started_at` is when this gateway started, in microseconds since the Unix epoch. For `is_key_unsaved`, see
+    `trust.secrets_backup`. `watchers` are callbacks that return warnings from other components.
     """
 
     def __init__(
@@ -151,11 +151,11 @@ class Overviews:
         self._has_other_gateways = has_other_gateways
         self.is_key_unsaved = is_key_unsaved
         self.started_at = clock.wall_us()
-        # For each draining node, this holds recent samples of how many copies are left on it.
+        # Recent samples of the number of copies left on each draining node.
         self._drains: dict[str, list[Sample]] = {}
 
     async def status(self) -> Status:
-        """Return the state of the cluster. Raises: DatabaseUnavailable."""
+        """Return the cluster status. Raises: DatabaseUnavailable."""
         figures = await self._db.read(overview.overview)
         count = await self._census.latest()
         site_settings = await self._db.read(site.current, self._configured_site)
@@ -192,7 +192,7 @@ class Overviews:
             sells=site_settings.sells,
             has_shared_quotas=self._promise.has_shared_quotas,
         )
-        # The nodes leave a stopped drive, which is no fault of theirs.
+        # Nodes are expected to leave a stopped server, so don't report that as a node problem.
         stopped = Replaced() if figures.is_replaced else Moving()
         return Status(
             figures=figures,
@@ -217,25 +217,25 @@ class Overviews:
         )
 
     async def nodes(self) -> list[NodeView]:
-        """Return all nodes in the order of their IDs. Raises: DatabaseUnavailable."""
+        """Return all nodes, sorted by ID. Raises: DatabaseUnavailable."""
         return [self._view(record) for record in await self._db.read(overview.node_records)]
 
     def probe_nodes_soon(self) -> None:
         self._nodes.probe_soon()
 
     async def node(self, node_id: str) -> NodeView | None:
-        """Return the node with this ID, or None if there is none."""
+        """Return the node with this ID, or None if it doesn't exist."""
         return next((node for node in await self.nodes() if node.record.state.node_id == node_id), None)
 
     async def _node_facts(self, node: NodeView) -> NodeFacts:
         facts = _facts(node, has_proofs=self._nodes.settings.proof_s > 0)
-        # A healthy node's disk is left alone, so that it may spin down.
+        # Don't touch a healthy node's disk, so that it can spin down.
         if self._local_disks and facts.problem:
             return replace(facts, disk=await self._local_disks.examine(facts.node_id))
         return facts
 
     def _view(self, record: NodeRecord) -> NodeView:
-        """Describe a node. For a draining node, also take a sample of its progress, to estimate the time left."""
+        """Build a node's view. If it's draining, also sample its progress to estimate the time remaining."""
         state = record.state
         left = record.copies_left
         seconds_left = 0.0
@@ -257,7 +257,7 @@ def _facts(node: NodeView, *, has_proofs: bool) -> NodeFacts:
         node_id=state.node_id,
         is_online=state.is_online,
         is_draining=state.draining_at is not None,
-        # Unhealthy nodes count too, because they get new chunks if there are too few healthy ones.
+        # Unhealthy nodes count too, because they receive new chunks when there aren't enough healthy nodes.
         takes_chunks=state.is_online and (node.health.is_unwell or not node.health.problem),
         is_collecting=state.is_collecting,
         score=node.health.score,

@@ -12,13 +12,16 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
 
-# The check waits this long for the database.
+# How long the readiness check waits for the database.
 PATIENCE_S = 3.0
 
 
 @dataclass(frozen=True)
 class Ready:
-    """The result of a readiness check. `troubles`: why the gateway cannot answer or write, empty if it can do both."""
+    """The result of a readiness check.
+
+    `troubles` lists the reasons why the gateway can't respond or write. It's empty if the gateway can do both.
+    """
 
     can_answer: bool
     can_write: bool
@@ -31,7 +34,7 @@ class Readiness:
         self._asking = SingleFlight(self._look, PATIENCE_S)
 
     async def look(self) -> Ready:
-        """Return the readiness within PATIENCE_S, even if the database hangs."""
+        """Check readiness, returning within `PATIENCE_S` even if the database hangs."""
         try:
             return await self._asking.ask()
         except TimeoutError:
@@ -41,7 +44,7 @@ class Readiness:
         await self._asking.close()
 
     async def _look(self) -> Ready:
-        """Check that the database answers, and that enough nodes accept new chunks for a write quorum."""
+        """Check that the database responds and that enough nodes accept new chunks for a write quorum."""
         try:
             takers = len(await self._nodes.takers())
             (_, quorum) = await self._nodes.copies()

@@ -1,4 +1,4 @@
-"""Measure how fast users uploaded and downloaded in the last minutes, from this process's own counters."""
+"""Measure users' upload and download speeds over the last few minutes, using this process's own counters."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.traffic import Moved, Traffic
     from cloudgrpc.system.meters import Meters
 
-# Each recorded speed is the average over this time.
+# The interval that each recorded speed is averaged over.
 SPAN_S = 5.0
 
-# This many speeds are kept, which are those of the last five minutes.
+# The number of speeds kept, covering the last five minutes.
 SPANS = 60
 
 EVERY_S = 1.0
 
-# The traffic is saved this often, so a crash loses at most the traffic of this time.
+# How often traffic statistics are saved. A crash loses at most one interval.
 SAVE_S = 60.0
 
 
 @dataclass(frozen=True)
 class Speed:
-    """The bytes per second that users uploaded (`up`) and downloaded (`down`) during `span_s` seconds."""
+    """Users' upload (`up`) and download (`down`) speeds in bytes per second, averaged over `span_s` seconds."""
 
     up: float
     down: float
@@ -57,12 +57,12 @@ class Speeds:
 
     @property
     def now(self) -> Speed:
-        """Return the speed over the last seconds."""
+        """Return the speed over the last few seconds."""
         return self._read().since(self._newest[0])
 
     @property
     def spans(self) -> list[Speed]:
-        """Return the speeds of the last minutes, oldest first."""
+        """Return the speeds for the last few minutes, oldest first."""
         return list(self._spans)
 
     @property
@@ -70,7 +70,7 @@ class Speeds:
         return self._traffic.day(clock.wall_s())
 
     async def round(self) -> None:
-        """Read the counters, and save the traffic if that is due."""
+        """Sample the counters, and save the traffic statistics if a save is due."""
         self.look()
         if clock.monotonic() - self._saved_s >= SAVE_S:
             self._saved_s = clock.monotonic()

@@ -1,6 +1,6 @@
-"""Record what users moved through this gateway in each half hour of the last day.
+"""Record user traffic through this gateway for each half hour of the last day.
 
-The figures are in a file, because they belong to one gateway and need no backup.
+The statistics are stored in a file because they're specific to one gateway and don't need to be backed up.
 """
 
 from __future__ import annotations
@@ -18,12 +18,14 @@ log = logging.getLogger(__name__)
 SPAN_S = 1800
 SPANS = 48
 
-# These are the bytes that were uploaded, and those that were downloaded.
+# Bytes uploaded and bytes downloaded.
 Moved = tuple[int, int]
 
 
 class Traffic:
-    """The record of one of the gateways of a data folder. `now_s` is always in seconds since 1970."""
+    """Traffic statistics for one of the gateways that use a data folder. `now_s` is always a Unix timestamp in
+    seconds.
+    """
 
     def __init__(self, folder: Path, number: int = 1) -> None:
         self._path = folder / f"traffic{number if number > 1 else ''}.json"
@@ -31,7 +33,10 @@ class Traffic:
         self._moved = self._saved
 
     def day(self, now_s: float) -> dict[int, Moved]:
-        """Return the half hours by their start, the running one last, with what the other gateways have saved."""
+        """Return traffic per half hour, keyed by start time, including what other gateways have saved.
+
+        The current half hour comes last.
+        """
         others = [_read(path) for path in self._path.parent.glob("traffic*.json") if path != self._path]
         return _day([self._moved, *others], now_s)
 
@@ -42,7 +47,7 @@ class Traffic:
             self._moved = day | {start: (up + up_bytes, down + down_bytes)}
 
     def save(self) -> None:
-        """Write the file if something was added. A failure is only logged."""
+        """Write the file if there is new traffic. Errors are logged, not raised."""
         moved = self._moved
         fresh = self._path.with_suffix(".new")
         if moved is self._saved:

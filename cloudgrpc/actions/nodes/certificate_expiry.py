@@ -18,10 +18,10 @@ log = logging.getLogger(__name__)
 
 
 class CertificateExpiry:
-    """Finds certificates and authorities that expire soon.
+    """Finds certificates and CAs that expire soon.
 
-    `own`: returns the ones of this gateway that expire soon. It is None without TLS. Nothing is reported then, because
-    the certificates that nodes may still have are not used.
+    `own` returns this gateway's expiring certificates and CAs. It's None if TLS is off, in which case nothing is
+    reported, because any certificates that nodes still have aren't in use.
     """
 
     def __init__(self, database: Database, own: Callable[[], Sequence[Ending]] | None) -> None:
@@ -29,13 +29,13 @@ class CertificateExpiry:
         self._own = own
 
     async def look(self) -> list[Ending]:
-        """Return the certificates and authorities that expire soon. Raises: DatabaseUnavailable."""
+        """Return the certificates and CAs that expire soon. Raises: DatabaseUnavailable."""
         if self._own is None:
             return []
         return [*self._own(), *await self._db.read(certificates.unrenewed)]
 
     async def tell(self) -> None:
-        """Record an event and log a warning for each certificate or authority that expires soon, but only once."""
+        """Record an event and log a warning, once only, for each certificate or CA that expires soon."""
         for ending in await self.look():
             if await self._db.run(certificates.tell_ending, ending):
                 log.warning("%s", of_ending(ending))

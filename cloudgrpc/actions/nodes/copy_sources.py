@@ -1,4 +1,4 @@
-"""Fetch chunks from other nodes. The copies of an upload or a repair share a connection."""
+"""Fetch chunks from other nodes, reusing one connection for the copies made by an upload or repair."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.base import Chunk
 
-# A connection is kept only briefly, because only a new one checks the source's certificate.
+# Connections are short-lived because the source's certificate is only checked when connecting.
 KEPT_S = 3.0
 
-# An address is a node's ID, its host and its port.
+# A node's ID, host and port.
 Address = tuple[str, str, int]
 
 
 class Source(Protocol):
-    """Another node, from which chunks are fetched."""
+    """Another node that chunks can be fetched from."""
 
     async def get(self, chunk_id: str) -> Chunk: ...
 
@@ -31,7 +31,7 @@ class Source(Protocol):
 @dataclass
 class _Connection:
     source: Source
-    # The users are the connection's calls, and the task that keeps it open.
+    # A reference count: one per request in progress, plus one for the task that keeps the connection open.
     users: int = 1
 
     async def release(self) -> None:
@@ -41,12 +41,15 @@ class _Connection:
 
 
 class CopySources:
-    """`reach(node_id, host, port)` connects to a node. If `node_id` is "", any node at that address is accepted."""
+    """A pool of short-lived connections to other nodes.
+
+    `reach(node_id, host, port)` connects to a node. If `node_id` is "", any node at that address is accepted.
+    """
 
     def __init__(self, reach: Callable[[str, str, int], Source]) -> None:
         self._reach = reach
         self._open: dict[Address, _Connection] = {}
-        # This set keeps the tasks alive, because the event loop holds only weak references to them.
+        # Keeps the tasks alive, because the event loop only holds weak references to them.
         self._keeping: set[asyncio.Task[None]] = set()
 
     async def get(self, address: Address, chunk_id: str) -> Chunk:
@@ -56,7 +59,7 @@ class CopySources:
         try:
             return await connection.source.get(chunk_id)
         except NodeUnavailable:
-            # The connection is dropped, because gRPC would fail its next calls even if the node is back.
+            # Drop the connection, because gRPC would fail further requests on it even if the node is back.
             self._forget(address, connection)
             raise
         finally:

@@ -1,6 +1,7 @@
-"""Learn from the nodes where they serve clients, and the keys for their tickets.
+"""Ask nodes for their client-facing addresses and ticket keys.
 
-Every gateway asks for itself, so tickets and receipts work with any of them, and the database holds no such key.
+Each gateway asks the nodes itself, so tickets and acknowledgements work with any gateway and the keys are never stored
+in the database.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ if TYPE_CHECKING:
 
 FRESH_S = 5.0
 
-# A caller waits this long for a node's answer. After that, the node's last answer is used.
+# How long a caller waits for a node to respond before falling back to its previous response.
 PATIENCE_S = 1.0
 
 
 @dataclass
 class _Known:
-    # The node gets another store when it registers again.
+    # Replaced when the node registers again.
     store: NodeStore
     access: DirectAccess | None = None
     asking: asyncio.Task[None] | None = None
@@ -37,7 +38,7 @@ class _Known:
         try:
             self.access = await self.store.direct_access()
         except CloudError:
-            # A node that is too old for this call fails here, too.
+            # This also happens if the node is too old to support the request.
             self.access = None
         self.answered_at = clock.monotonic()
 
@@ -51,16 +52,16 @@ class DirectNodes:
         return [node for node in (await self._nodes.view()).values() if node.is_online]
 
     async def current(self) -> dict[str, DirectAccess]:
-        """Return the online nodes that serve clients, by ID. A node that needs a tunnel serves none."""
+        """Return the online nodes that serve clients directly, by ID. Nodes that need a tunnel are excluded."""
         online = [node for node in await self.online() if self._nodes.way(node) == INBOUND]
         found = await asyncio.gather(*map(self._access, online))
         return {node.node_id: access for node, access in zip(online, found, strict=True) if access}
 
     async def _access(self, node: NodeState) -> DirectAccess | None:
-        """Return where a node serves clients and its keys for tickets, or None if that is not known.
+        """Return a node's client-facing address and ticket keys, or None if they aren't known.
 
-        Callers share one request, and wait for it only until PATIENCE_S after it began. The node's clock in the result
-        is advanced by the age of its answer.
+        Concurrent callers share one request, and stop waiting for it `PATIENCE_S` after it started. The node's clock
+        reading in the result is advanced by the age of the response.
         """
         store = self._nodes.store(node)
         known = self._known.get(node.node_id)

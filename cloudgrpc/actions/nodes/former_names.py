@@ -1,6 +1,7 @@
-"""Tell nodes the new name of a renamed drive, and warn of those that have not taken it.
+"""Send nodes the server's new hostname after it changes, and warn about nodes that haven't switched to it.
 
-A node names in each heartbeat the host by which it calls the drive. The answer redirects it if that is a former name.
+Each heartbeat includes the hostname that the node uses to reach the server. If that's a former hostname, the response
+redirects the node.
 """
 
 from __future__ import annotations
@@ -23,12 +24,12 @@ class FormerNames:
         self._called_host_by_node: dict[str, str] = {}
 
     def new_host(self, node_id: str, called_host: str) -> str:
-        """Note the name by which a node calls. Return the name to use instead, or "" if it may keep its own."""
+        """Record the hostname that a node connects to. Return its replacement, or "" if it needn't change."""
         self._called_host_by_node[node_id] = called_host
         return self._host if called_host in self._former_hosts else ""
 
     async def concerns(self) -> list[Concern]:
-        """Return a warning for each node that would lose the drive if a former name lapsed."""
+        """Return a warning for each node that would lose its connection if a former domain expired."""
         if not self._former_hosts:
             return []
         node_ids = await self._nodes.view()
@@ -38,5 +39,5 @@ class FormerNames:
         if node_id not in self._called_host_by_node:
             return False
         called_host = self._called_host_by_node[node_id]
-        # A node before 0.4.0 names no host, and follows no redirect.
+        # Nodes older than 0.4.0 don't report a hostname or follow redirects.
         return not called_host or called_host in self._former_hosts

@@ -1,4 +1,4 @@
-"""Let gateways learn each other's addresses for nodes, so that a node can open tunnels to all of them."""
+"""Let gateways discover each other's node-facing addresses, so that a node can open tunnels to all of them."""
 
 from __future__ import annotations
 
@@ -13,27 +13,35 @@ if TYPE_CHECKING:
 
 
 class GatewayList:
-    """`address`: where nodes reach this gateway, or "" if the database allows no other gateway."""
+    """Tracks the other gateways.
+
+    `address` is where nodes reach this gateway, or "" if the database only supports one gateway.
+    """
 
     def __init__(self, database: Database, address: str) -> None:
         self.others: list[str] = []
         self._db = database
         self._address = address
-        # Until this monotonic time, a gateway of an older release may run. Before the first round, that is assumed.
+        # The monotonic time until which a gateway from an older release may be running. Until the first renewal, assume
+        # that there is one.
         self._older_until = math.inf if address else 0.0
 
     @property
     def all_read_zstd(self) -> bool:
-        """Whether no older gateway runs beside this one, as it does during a rolling upgrade."""
+        """Whether all running gateways can read compressed chunks.
+
+        This is false while an older gateway is running, as happens during a rolling upgrade.
+        """
         return clock.monotonic() >= self._older_until
 
     async def renew(self, lease_us: int) -> None:
-        """Keep this gateway in the list, and read the others."""
+        """Renew this gateway's entry in the list, and fetch the other gateways."""
         if not self._address:
             return
         self.others, has_older = await self._db.run(nodes.list_gateway, self._address, lease_us)
         if has_older:
-            # It is remembered for a whole lease, because one round may miss an older gateway with the same address.
+            # Remember this for a full lease period, because a single check may miss an older gateway with the same
+            # address.
             self._older_until = clock.monotonic() + lease_us / 1_000_000
         elif self._older_until == math.inf:
             self._older_until = 0.0

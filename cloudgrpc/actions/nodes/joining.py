@@ -1,4 +1,4 @@
-"""Manage the certificates of nodes: let machines join with a code, and renew and revoke their certificates."""
+"""Manage node certificates: let machines join with a code, and renew and revoke their certificates."""
 
 from __future__ import annotations
 
@@ -55,23 +55,23 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A join code is valid for this long.
+# How long a join code is valid.
 CODE_S = 15 * 60
 
 CODE_ERRORS = (JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed)
 MICROS = 1_000_000
 
-# The list of revoked certificates is cached for this long.
+# How long the list of revoked certificates is cached.
 REVOKED_S = 1.0
 
-# A certificate counts as recorded for this long, before the database is asked again.
+# How long to assume that a certificate is on record before checking the database again.
 RECORDED_S = 60.0
 
 MAX_RECORDED = 10_000
 REQUEST_BYTES = 16 << 10
-# Limits on new certificates for one node: 20 at once, and then one an hour, or six in a certificate's life if that is
-# more often. A node that renews in time needs only one in two thirds of that life, and a few more while the authority
-# is replaced.
+# The rate limit on new certificates per node: a burst of 20, then one an hour or six per certificate lifetime,
+# whichever is more frequent. A node that renews on time only needs one every two thirds of a lifetime, plus a few more
+# while the CA is being replaced.
 CERTIFICATES_AT_ONCE = 20
 CERTIFICATE_EVERY_S = 3600.0
 RENEWALS_IN_A_LIFE = 6
@@ -79,15 +79,15 @@ RENEWALS_IN_A_LIFE = 6
 
 @dataclass(frozen=True)
 class JoinEndpoint:
-    """The address of this gateway for joining machines, and how they verify the gateway. Join codes contain all of it.
+    """The address and verification details that a machine needs to join through this gateway. Included in join codes.
 
-    `name`: the name in the gateway's certificate; `root`: the certificate of the authority that issued it.
+    `name` is the server name in the gateway's certificate, and `root` is the certificate of the CA that issued it.
     """
 
     host: str
     port: int
     name: str
-    # The certificate is encoded in DER.
+    # DER-encoded.
     root: bytes
 
 
@@ -101,7 +101,7 @@ class Invitation:
 
 @dataclass(frozen=True)
 class IssuedCertificate:
-    """`certificate` and `authorities`: PEM."""
+    """A newly issued certificate and the CA bundle, both PEM-encoded."""
 
     certificate: bytes
     authorities: bytes
@@ -109,10 +109,10 @@ class IssuedCertificate:
 
 @dataclass(frozen=True)
 class Overview:
-    """All certificates, join codes and authorities.
+    """All certificates, join codes and CAs.
 
-    `behind`: sorted IDs of nodes that have a valid certificate, but did not report that they trust the current
-    authorities.
+    `behind` is the sorted IDs of nodes that have a valid certificate but haven't reported that they trust the current
+    CAs.
     """
 
     found: Found
@@ -121,11 +121,11 @@ class Overview:
 
 
 class Joining:
-    """Issues and revokes the certificates of nodes.
+    """Issues and revokes node certificates.
 
-    `authority`: signs the certificates, None if this gateway has no authority; `entrance`: returns the current
-    endpoint, which changes with the gateway's certificate; `cluster_place`: the host and port to which nodes connect
-    after they joined. An empty host stands for the host of `entrance`.
+    `authority` signs the certificates, and is None if this gateway has no CA. `entrance` returns the current join
+    endpoint, which changes with the gateway's certificate. `cluster_place` is the host and port that nodes connect to
+    after joining; an empty host means the host returned by `entrance`.
     """
 
     def __init__(
@@ -144,17 +144,18 @@ class Joining:
         self._secret = secret
         self._cluster_place = cluster_place
         self._tries_per_hour = tries_per_hour
-        # For each node, this holds the digest of the authorities that it reported last.
+        # The digest of the CA bundle that each node last reported.
         self._trusted: dict[str, str] = {}
         self._revoked = Cached[list[str]](partial(database.read, certificates.revoked_serials), REVOKED_S, initial=[])
-        # For each serial number, this holds when the database was last seen to have the certificate.
+        # When each certificate was last confirmed to be in the database, by serial number.
         self._recorded_at: dict[str, float] = {}
 
     async def invite(self, operator: str, node_id: str, address: str = "", limit_bytes: int = 0) -> Invitation:
         """Create a join code for a node.
 
-        `address`: HOST:PORT where the other machine reaches this gateway, "" for the gateway's own choice.
-        `limit_bytes`: the most capacity that the node may offer, 0 for no limit.
+        `address` is the HOST:PORT that the other machine uses to reach this gateway, or "" to let the gateway choose.
+        `limit_bytes` is the maximum capacity that the node may offer, or 0 for no limit.
+
         Raises: InvalidField, AuthorityMissing.
         """
         _check_node_id(node_id)
@@ -190,8 +191,8 @@ class Joining:
             raise TooManyTries(seconds=in_seconds(wait))
         digest = _digest(secret)
         try:
-            # Mark the code as used before anything is signed. A crash after that does no harm, because a machine with
-            # the same key can use the code again.
+            # Mark the code as used before signing anything. A crash after this point is harmless, because a machine
+            # with the same key can reuse the code.
             await self._db.run(certificates.use, digest, node_id, key_digest)
             await self._count_certificate(node_id)
             issued = await self._issue(node_id, request)
@@ -205,7 +206,7 @@ class Joining:
         return given, self._cluster_place, list(self._secret.accepted)
 
     async def renew(self, node_id: str, serial: str, request: bytes) -> IssuedCertificate:
-        """Issue a new certificate to the node that presented the one with this serial.
+        """Issue a new certificate to the node that presented the certificate with this serial number.
 
         Raises: CertificateRevoked, CertificateUnknown, TooManyCertificates, InvalidField, AuthorityMissing.
         """
@@ -221,7 +222,9 @@ class Joining:
         return IssuedCertificate(issued.certificate, self._authority.bundle)
 
     async def rejoin(self, certificate: bytes, request: bytes, signature: bytes) -> IssuedCertificate:
-        """Renew a certificate that TLS refuses for its dates, if its key has signed the request.
+        """Renew a certificate that is outside its validity period, if the request is signed with its key.
+
+        TLS rejects such a certificate.
 
         Raises: PapersExpired if the node needs a join code; NodeRemoved, and the errors of `renew`.
         """
@@ -238,7 +241,8 @@ class Joining:
         if await self._db.read(certificates.is_removed, presented.serial):
             raise NodeRemoved(node_id=node_id)
 
-        # A limit would protect nothing on the server itself, where a thief also finds the authority's key.
+        # A time limit would protect nothing for a node on the server itself, where a thief could also take the CA's
+        # key.
         has_limit = not authority.shares_folder_with(presented.identity, certificate)
         is_too_late = has_limit and (moment - presented.expires_at) * MICROS > REJOIN_US
         if is_too_late or not await self._db.read(certificates.is_last_used, presented.serial):
@@ -248,7 +252,9 @@ class Joining:
     async def revoke(self, operator: str, node_id: str) -> tuple[list[str], int]:
         """Revoke a node's certificates and join codes.
 
-        Return the serials that were valid until now, and how many codes were revoked. Raises: CertificateUnknown.
+        Return the serial numbers of the certificates that were valid until now, and the number of unused codes revoked.
+
+        Raises: CertificateUnknown.
         """
         _check_node_id(node_id)
         revoked = await self._db.run(certificates.revoke, node_id, operator)
@@ -257,11 +263,11 @@ class Joining:
         return revoked
 
     async def revoked(self) -> Sequence[str]:
-        """Return the serials of certificates that are refused although they have not expired."""
+        """Return the serial numbers of certificates that must be rejected even though they haven't expired."""
         return await self._revoked.get()
 
     async def refusal(self, presented: PresentedCertificate) -> CloudError | None:
-        """Return why a certificate is refused although it has not expired, or None if it is accepted."""
+        """Return the error to reject an unexpired certificate with, or None if the certificate is accepted."""
         if presented.identity.role == NODE:
             await self._record_if_unknown(presented)
         if presented.serial not in await self.revoked():
@@ -271,9 +277,9 @@ class Joining:
         return CertificateRevoked(name=presented.identity.host, serial=presented.serial)
 
     async def _record_if_unknown(self, presented: PresentedCertificate) -> None:
-        """Record a certificate that the database lacks, because only recorded certificates can be revoked.
+        """Record a certificate if it isn't in the database, because only recorded certificates can be revoked.
 
-        A restored backup lacks all certificates that were issued after it was made.
+        A restored backup doesn't contain any certificates that were issued after it was made.
         """
         if clock.monotonic() - self._recorded_at.get(presented.serial, -RECORDED_S) < RECORDED_S:
             return
@@ -294,9 +300,9 @@ class Joining:
         self._recorded_at[presented.serial] = clock.monotonic()
 
     def news(self, node_id: str, trusted: str) -> bytes:
-        """Return the authorities that a node should trust (PEM), or b"" if it trusts them already or reported none.
+        """Return the PEM CA bundle that a node should trust, or b"" if it already does or reported none.
 
-        `trusted`: the digest of the authorities that the node trusts, "" if it reported none.
+        `trusted` is the digest of the CA bundle that the node currently trusts, or "" if it didn't report one.
         """
         self._trusted[node_id] = trusted
         if self._authority is None or not trusted:
@@ -305,7 +311,7 @@ class Joining:
         return b"" if trusted == bundle_digest(bundle) else bundle
 
     async def look(self) -> Overview:
-        """Return all certificates, join codes and authorities."""
+        """Return all certificates, join codes and CAs."""
         known, digest = (self._authority.known, bundle_digest(self._authority.bundle)) if self._authority else ([], "")
         found = await self._db.read(certificates.look)
         certified = {each.node_id for each in found.certificates if found.is_good(each)}
@@ -317,7 +323,7 @@ class Joining:
         await self._db.run(certificates.sweep)
 
     async def _count_certificate(self, node_id: str) -> None:
-        """Count a new certificate against the node's limit, so that a stolen node cannot fill the database with them.
+        """Count a certificate against the node's rate limit, so that a stolen node can't flood the database.
 
         Raises: TooManyCertificates.
         """
@@ -358,5 +364,5 @@ def _host_and_port(address: str) -> tuple[str, int]:
 
 
 def _digest(secret: str) -> str:
-    """Return a plain digest without a key, which is enough for a secret that is long and random."""
+    """Return an unkeyed digest, which is sufficient because the secret is long and random."""
     return hashlib.sha256(secret.encode(errors="surrogatepass")).hexdigest()

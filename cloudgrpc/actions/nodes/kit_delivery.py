@@ -1,4 +1,7 @@
-"""Give each node the current sealed kit. A heartbeat names the node's kit, and its answer brings a different one."""
+"""Deliver the current encrypted recovery kit to each node.
+
+A heartbeat identifies the node's kit. If it differs from the current kit, the response includes the current one.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The secrets and settings are read again after this time.
+# How long secrets and settings are cached before they are read again.
 KNOWN_S = 1.0
 MICROS = 1_000_000
 
@@ -45,7 +48,10 @@ class KitDelivery:
         self._logged = ""
 
     async def news(self, kit_id: bytes, code_made_at: int) -> bytes:
-        """Return the sealed kit that a node with this one should store, or b"". No failure here stops a heartbeat."""
+        """Return the encrypted recovery kit that a node should store in place of `kit_id`, or b"" if none.
+
+        Errors are logged rather than raised, so they don't fail the heartbeat.
+        """
         try:
             return await self._news(kit_id, code_made_at)
         except CloudError as error:
@@ -63,10 +69,12 @@ class KitDelivery:
                 await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
                 self._recorded = kit.record
             return b""
-        # A gateway that has missed a new code must not bring the replaced one back. A date in the future is an error.
+        # A gateway that missed a new recovery code mustn't bring back the old one. A timestamp in the future is wrong,
+        # so it's ignored.
         if kit.record.code_made_at < code_made_at <= clock.wall_us() // MICROS:
             return b""
-        # A recovery may have begun with an outdated kit. The node's kit may then have the only current master key.
+        # A recovery may have been started from an outdated kit, in which case the node's kit may contain the only copy
+        # of the current master key.
         if await self._is_read_only():
             return b""
         return kit.sealed

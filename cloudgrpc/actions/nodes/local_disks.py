@@ -1,7 +1,7 @@
-"""Look at the data disks of the gateway's own machine, to tell a dead disk from a node that has only stopped.
+"""Check the data disks on the gateway's own machine, to tell a dead disk from a node that has merely stopped.
 
-`setup` links each node's folder in the data folder to its disk. The link outlives the disk, so it names the disk even
-while the node cannot start.
+`setup` makes each node's folder in the data folder a symlink to its disk. The symlink survives if the disk fails, so it
+identifies the disk even when the node can't start.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ from cloudgrpc.core.monitoring.cluster_health import LocalDisk
 if TYPE_CHECKING:
     from pathlib import Path
 
-# A dying disk may never answer.
+# A failing disk may never respond.
 READ_S = 3.0
 
 
 class LocalDisks:
     def __init__(self, data_folder: Path) -> None:
         self._data_folder = data_folder
-        # Callers share the read of each disk, so that one that hangs holds only one thread.
+        # Callers share one read per disk, so that a hung disk only blocks one thread.
         self._reads: dict[str, SingleFlight[bytes]] = {}
 
     async def examine(self, node_id: str) -> LocalDisk | None:
-        """Return the state of a node's disk, or None if it is no data disk of this machine."""
+        """Return the state of a node's disk, or None if it isn't one of this machine's data disks."""
         link = self._data_folder / f"node_storage_{node_id}"
         if not link.is_symlink():
             return None
@@ -36,7 +36,7 @@ class LocalDisks:
         try:
             await self._reads.setdefault(node_id, SingleFlight(read, READ_S)).ask()
         except TimeoutError:
-            # The disk may only be spinning up, so the node's own state decides.
+            # The disk may just be spinning up, so rely on the node's own state instead.
             return LocalDisk(folder, is_readable=None)
         except OSError:
             return LocalDisk(folder, is_readable=False)

@@ -1,4 +1,4 @@
-"""Accept operators' requests about nodes and copies. Upkeep does the work in its next rounds."""
+"""Handle admin requests about nodes and copies. The actual work is done by later maintenance runs."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class NodeAdmin:
         self._nodes = nodes
 
     async def drain(self, operator: Operator, node_id: str, *, is_back: bool = False) -> Draining:
-        """Begin to drain a node, or cancel its draining if `is_back` is set. Raises: NodeUnknown, LastNode."""
+        """Start draining a node, or stop if `is_back` is set. Raises: NodeUnknown, LastNode."""
         change = node_admin.undrain if is_back else node_admin.drain
         draining = await self._db.run(change, node_id, self._nodes.settings.replication_factor, operator.name)
         self._wake_upkeep()
@@ -37,7 +37,7 @@ class NodeAdmin:
     async def change(
         self, operator: Operator, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
     ) -> None:
-        """Change a node's limit, distrust or upgrade. Raises: InvalidField, NodeUnknown."""
+        """Change a node's capacity limit, trust or upgrade state. Raises: InvalidField, NodeUnknown."""
         check_limit(limit_bytes or 0)
         await self._db.run(node_admin.change, node_id, limit_bytes, operator.name, trusts=trusts, upgrade=upgrade)
         self._wake_upkeep()
@@ -45,7 +45,7 @@ class NodeAdmin:
     async def loss(self, node_id: str, *, is_lost: bool) -> Loss:
         """Return what would be lost if the node were removed. Raises: NodeUnknown, NodeNotOffline.
 
-        `is_lost`: whether the operator says that the node will not come back. It must be offline then.
+        `is_lost` means the admin has said that the node won't come back, in which case it must be offline.
         """
         self._nodes.forget_view()
         node = (await self._nodes.view()).get(node_id)
@@ -56,13 +56,13 @@ class NodeAdmin:
     async def remove(self, operator: Operator, node_id: str, *, is_lost: bool) -> Loss:
         """Remove a node, and return what was lost with it.
 
-        `is_lost`: the node will not come back. It must be offline then, and otherwise empty.
+        `is_lost` means that the node won't come back, in which case it must be offline. Otherwise it must be empty.
 
         Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
         """
         forgotten = 0
         after = ""
-        # The rows of copies that other nodes also have are deleted in batches first, outside the last transaction.
+        # First delete the rows for copies that other nodes also have, in batches, outside the final transaction.
         while is_lost:
             count, after = await self._db.run(node_admin.forget_spare, node_id, after)
             forgotten += count
@@ -74,9 +74,9 @@ class NodeAdmin:
         return lost
 
     async def repair(self, operator: Operator, *, is_now: bool) -> tuple[int, int]:
-        """Request a repair. Return how many chunks have fewer copies than wanted, and how many have none.
+        """Request a repair, and return the number of under-replicated chunks and the number of lost chunks.
 
-        With `is_now`, the repair does not wait for offline nodes to come back.
+        If `is_now` is set, the repair doesn't wait for offline nodes to come back.
         """
         await self._db.run(node_admin.ask_for_repair, operator.name, is_now=is_now)
         self._wake_upkeep()
@@ -84,7 +84,7 @@ class NodeAdmin:
         return count.missing, count.lost
 
     async def scrub(self, operator: Operator, node_id: str) -> Sequence[str]:
-        """Begin a scrub pass on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""
+        """Start a scrub on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""
         return await self._db.run(scrubs.ask, node_id, operator.name)
 
     def _wake_upkeep(self) -> None:

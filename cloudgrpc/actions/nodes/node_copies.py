@@ -1,4 +1,4 @@
-"""Copy a chunk from one node to another. If the target cannot call the source, the gateway passes the chunk on."""
+"""Copy a chunk from one node to another. If the target can't reach the source, the gateway relays the chunk."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 # Each relayed copy holds a chunk in the gateway's memory.
 RELAYS_AT_ONCE = 4
 
-# A target that could not call a source is not asked to do so again for this long.
+# After a target fails to reach a source, how long to wait before asking it to try again.
 APART_S = 600.0
 
 
 class Copying(ChunkStore, Protocol):
-    """A chunk store on a node, which can fetch chunks from other nodes."""
+    """A node's chunk store that can fetch chunks from other nodes."""
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
 
@@ -37,10 +37,10 @@ class NodeCopies:
         self._apart_until: dict[tuple[str, str], float] = {}
 
     async def copy(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
-        """Let the target fetch a chunk from the source, or relay it if the target cannot reach the source.
+        """Have the target fetch a chunk from the source, or relay it if the target can't reach the source.
 
-        Raises: as `copy_from`. An error of the source, or one that the target reports, has `is_told` set. Without it,
-        this gateway could not call the target.
+        Raises: the same errors as `copy_from`. `is_told` is set on errors from the source and errors reported by the
+        target. If it isn't set, this gateway couldn't reach the target.
         """
         pair = source.node_id, target.node_id
         is_at_gateway = rpc.is_loopback(source.host) and self._way(target) == TUNNEL
@@ -56,10 +56,10 @@ class NodeCopies:
             self._apart_until[pair] = clock.monotonic() + APART_S
 
     async def _relay(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
-        """Read a chunk from the source, check it, and write it to the target.
+        """Read a chunk from the source, verify it, and write it to the target.
 
-        An error of the source is raised again through `told`, which sets `is_told`. The caller can so distinguish it
-        from a target that this gateway cannot call.
+        Errors from the source are re-raised using `told`, which sets `is_told`. This lets the caller distinguish them
+        from a failure to reach the target.
         """
         async with self._relays:
             try:

@@ -26,10 +26,10 @@ MAX_VERIFY = 1000
 MAX_GET = 64
 MAX_GET_BYTES = 3 << 20
 
-# This is far more than gateways send at once. Without a limit, a message could hold two million empty chunks.
+# Far more than a gateway sends in one request. Without a limit, a message could contain two million empty chunks.
 MAX_PUT = 1000
 
-# How many IDs fit in a reply of 4 MiB. Each ID takes 34 bytes, and 64 bytes are left for the other fields.
+# The number of IDs that fit in a 4 MiB response. Each ID takes 34 bytes, and 64 bytes are reserved for other fields.
 MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
 
 
@@ -37,14 +37,14 @@ MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
 class IdPage:
     chunk_ids: Sequence[str]
     total: int
-    # The token is "" on the last page.
+    # Empty on the last page.
     next_token: str
 
 
 class NodeDisk:
-    """Serves the chunks of this node.
+    """Serves this node's chunks.
 
-    `reach(node_id, host, port)`: connects to another node. If `node_id` is "", any node at that address is accepted.
+    `reach(node_id, host, port)` connects to another node. If `node_id` is "", any node at that address is accepted.
     """
 
     def __init__(
@@ -59,9 +59,9 @@ class NodeDisk:
         return UpkeepLimits(is_paused, self._settings.repair_mib_s, self._settings.scrub_mib_s)
 
     async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
-        """Store several chunks independently. Return for each chunk None, or the error if it could not be stored.
+        """Store several chunks independently. For each chunk, return None on success or the error on failure.
 
-        Raises: InvalidField if there are too many chunks. None is stored then.
+        Raises: InvalidField if there are too many chunks, in which case nothing is stored.
         """
         if len(chunks) > MAX_PUT:
             raise InvalidField(field="chunks", reason=f"must have at most {MAX_PUT} items per request")
@@ -72,17 +72,22 @@ class NodeDisk:
         return [outcomes[chunk.chunk_id] for chunk in chunks]
 
     async def get_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
-        """Return for each ID the chunk or the error. Raises: InvalidField if they are too many or too large."""
+        """Return the chunk or an error for each ID.
+
+        Raises: InvalidField if there are too many chunks or they are too large.
+        """
         if len(chunk_ids) > MAX_GET:
             raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_GET} items per request")
         return await self.store.get_each(chunk_ids, MAX_GET_BYTES)
 
     async def verify(self, claims: Sequence[tuple[str, str]]) -> Verified:
-        """Read chunks, and compare each with its own checksum and with the claimed one.
+        """Read chunks, and verify each against both its own checksum and the expected checksum.
 
-        `claims`: chunk IDs with their claimed checksums, "" for none. The store moves damaged files to quarantine. A
-        file that matches its own checksum but not the claimed one stays, because the claim may be wrong: it may come
-        from the database of another cluster. Raises: InvalidField before anything is read; NodeUnavailable.
+        `claims` contains pairs of chunk ID and expected checksum ("" for none). The store quarantines damaged files. A
+        file that matches its own checksum but not the expected one is kept, because the expected checksum may be wrong:
+        it could come from another cluster's database.
+
+        Raises: InvalidField before anything is read; NodeUnavailable.
         """
         if len(claims) > MAX_VERIFY:
             raise InvalidField(field="chunks", reason=f"must have at most {MAX_VERIFY} items per request")
@@ -95,7 +100,7 @@ class NodeDisk:
             reads = [self._verify_one(*claim) for claim in claims[start : start + at_once]]
             for outcome, length in await asyncio.gather(*reads):
                 if isinstance(outcome, NodeUnavailable):
-                    # The whole call fails, or a scrub would pass over chunks that it has not read.
+                    # Fail the whole request. Otherwise, a scrub would skip chunks that it hasn't read.
                     raise outcome
                 outcomes.append(outcome)
                 bytes_read += length
@@ -109,7 +114,7 @@ class NodeDisk:
         return None if claimed in {"", checksum} else ChunkCorrupt(chunk_id=chunk_id), length
 
     async def list_ids(self, node_id: str, page_size: int, page_token: str) -> IdPage:
-        """Return a page of chunk IDs. `page_size`: 0 for all in one page. Raises: InvalidField, ListTooLong."""
+        """Return a page of chunk IDs, or all of them if `page_size` is 0. Raises: InvalidField, ListTooLong."""
         check_after(page_token)
         if node_id not in {"", self.store.name}:
             raise InvalidField(field="node_id", reason=f"doesn't match this node, which is {self.store.name}")
@@ -124,21 +129,22 @@ class NodeDisk:
         return IdPage(ids[:limit], self.store.chunk_count, ids[limit - 1])
 
     async def delete_one(self, chunk_id: str) -> None:
-        """Delete a chunk. Raises: DiskFailed if it is still there."""
+        """Delete a chunk. Raises: DiskFailed if it couldn't be deleted."""
         if await self.store.delete([chunk_id]):
             raise DiskFailed(node_id=self.store.name, reason=f"couldn't delete chunk {chunk_id}")
 
     async def delete_many(self, chunk_ids: Sequence[str]) -> list[str]:
-        """Delete chunks, and return the IDs of those that are still there. Raises: InvalidField."""
+        """Delete chunks, and return the IDs of any that couldn't be deleted. Raises: InvalidField."""
         if len(chunk_ids) > MAX_DELETE:
             raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_DELETE} items per request")
         return await self.store.delete(chunk_ids)
 
     async def copy_here(self, wanted: Chunk, source_id: str, host: str, port: int) -> int:
-        """Fetch a chunk from the node at `host:port` and store it here. Return its length.
+        """Fetch a chunk from the node at `host:port`, store it on this node, and return its length.
 
-        `wanted`: the chunk's ID and checksum, without its bytes.
-        Raises: ChunkCorrupt if the source has other bytes under this ID.
+        `wanted` has the chunk's ID and checksum, but no data.
+
+        Raises: ChunkCorrupt if the source has different data under this ID.
         """
         check_chunk(wanted)
         if not host or not 1 <= port <= 65535:

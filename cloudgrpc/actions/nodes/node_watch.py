@@ -1,4 +1,4 @@
-"""Measure this gateway's calls to each node: the share that failed recently, and the latency of a small call."""
+"""Track this gateway's requests to each node: the recent error rate and the probe latency."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A call of this age counts 1/e as much as one that is made now.
+# The decay time constant: a request of this age has 1/e the weight of a new one.
 MEMORY_S = 60.0
 
-# An error rate is computed from at least three recent calls. The limit is lower than 3, because a call begins to count
-# less than 1 as soon as it was made.
+# An error rate needs at least three recent requests. The threshold is below 3 because a request's weight starts to
+# decay from 1 as soon as it's made.
 FEWEST_CALLS = 2.5
-# A failed call has decayed to this weight after a little more than two minutes.
+# A failed request decays to this weight after just over two minutes.
 FORGOTTEN_FAILURES = 0.1
 
 
 class Probed(Protocol):
-    """A store that can answer a small call."""
+    """A store that can be probed with a small request."""
 
     async def page(self, after: str, limit: int) -> list[str]: ...
 
 
 class DecayingSum:
-    """A sum in which each amount counts less and less with its age."""
+    """A sum in which each amount decays exponentially with age."""
 
     def __init__(self) -> None:
         self._sum = 0.0
@@ -48,32 +48,35 @@ class DecayingSum:
 
 
 class _Record:
-    """The recent calls and probes of one node."""
+    """Recent requests and probes for one node."""
 
     def __init__(self) -> None:
         self.calls = DecayingSum()
         self.failures = DecayingSum()
         self.probes = DecayingSum()
         self.probe_s = DecayingSum()
-        # This is when the node last answered a probe, or None if another call was made to it since.
+        # When the node last responded to a probe, or None if there has been another request since then.
         self.idle_since: float | None = None
 
 
 class NodeWatch:
-    """Records how calls to nodes went. `clock`: returns seconds, and never goes back."""
+    """Records the outcomes of requests to nodes. `clock` must be monotonic and return seconds."""
 
     def __init__(self, clock: Callable[[], float] = monotonic) -> None:
         self._clock = clock
         self._records: defaultdict[str, _Record] = defaultdict(_Record)
-        # `forget` leaves this alone. Otherwise a node that often registers would never count as failing.
+        # `forget` doesn't clear this. Otherwise, a node that registers often would never count as failing.
         self._failing_since: dict[str, float] = {}
         self._awake_since = clock()
         self._round_at = clock()
-        # These nodes have answered a probe at least once.
+        # The nodes that have responded to at least one probe.
         self.answered: set[str] = set()
 
     def note(self, node_id: str, error: CloudError | None) -> None:
-        """Record how a call to the node ended. A missing chunk, a full disk or a refusal is no failure of the node."""
+        """Record the outcome of a request to a node.
+
+        A missing chunk, a full disk or a rejected request doesn't count as a node failure.
+        """
         record = self._records[node_id]
         moment = self._clock()
         record.calls.add(1, moment)
@@ -82,7 +85,7 @@ class NodeWatch:
             record.failures.add(1, moment)
 
     def error_rate(self, node_id: str) -> float:
-        """Return the share of recent calls that failed, from 0 to 1. It is 0 if there were too few calls."""
+        """Return the fraction of recent requests that failed (0 to 1), or 0 if there were too few requests."""
         record = self._records[node_id]
         moment = self._clock()
         calls = record.calls.at(moment)
@@ -96,12 +99,12 @@ class NodeWatch:
         return record.probe_s.at(moment) / probes if probes else None
 
     def failing_s(self, node_id: str) -> float:
-        """Return for how long all probes of the node have failed."""
+        """Return how long all probes of the node have been failing."""
         since = self._failing_since.get(node_id)
         return 0.0 if since is None else min(self._clock() - since, self.awake_s)
 
     def is_probe_due(self, node_id: str, idle_interval_s: float) -> bool:
-        """Return whether to probe a node in this round. One that is idle and answers is probed only now and then."""
+        """Return whether to probe a node in this run. Idle, responsive nodes are only probed occasionally."""
         record = self._records[node_id]
         moment = self._clock()
         has_failed_lately = node_id in self._failing_since or record.failures.at(moment) > FORGOTTEN_FAILURES
@@ -114,27 +117,33 @@ class NodeWatch:
             record.idle_since = None
 
     def keep_failures_of(self, node_ids: Collection[str]) -> None:
-        """Forget the failed probes of all other nodes, because they are no longer probed."""
+        """Discard probe failures for nodes that aren't in `node_ids`, because they are no longer probed."""
         self._failing_since = {one: since for one, since in self._failing_since.items() if one in node_ids}
 
     def forget(self, node_id: str) -> None:
-        """Forget earlier calls to a node that restarted or is reachable again: they do not show its present health."""
+        """Discard the request history of a node that has restarted or become reachable again.
+
+        Earlier requests don't reflect its current health.
+        """
         self._records.pop(node_id, None)
 
     @property
     def awake_s(self) -> float:
-        """Return for how long this gateway has been able to receive heartbeats."""
+        """Return how long this gateway has been able to receive heartbeats."""
         return self._clock() - self._awake_since
 
     def begin_round(self, asleep_s: float) -> None:
-        """Note a round of probes. If the last began more than `asleep_s` ago, this gateway was suspended meanwhile."""
+        """Record the start of a probe run.
+
+        If the previous run started more than `asleep_s` ago, this gateway was suspended in between.
+        """
         moment = self._clock()
         if moment - self._round_at > asleep_s:
             self._awake_since = moment
         self._round_at = moment
 
     async def probe(self, node_id: str, store: Probed) -> bool:
-        """Make a small call that reads the node's disk, and return whether it succeeded."""
+        """Send a small request that reads the node's disk, and return whether it succeeded."""
         began = self._clock()
         try:
             await store.page(LAST_ID, 1)

@@ -58,12 +58,12 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The list of nodes is cached for this long. An outdated list can cost a retry, but never a chunk.
+# How long the node list is cached. A stale list can cause a retry, but never the loss of a chunk.
 VIEW_S = 1.0
 
 PROBE_S = 5.0
 
-# After a failure, a node is tried last for this long.
+# How long a node is tried last after a failure.
 SUSPECT_S = 30.0
 
 
@@ -86,7 +86,7 @@ class NodeStore(Fetching, Copying, Protocol):
 
 @dataclass(frozen=True)
 class Placing:
-    """The nodes for a new chunk, in the order to try them, and how many copies are wanted and required."""
+    """The nodes to try for a new chunk, in order, with the target and minimum number of copies."""
 
     stores: list[ChunkStore]
     wanted: int
@@ -94,10 +94,10 @@ class Placing:
 
 
 class Nodes:
-    """Knows all storage nodes, and chooses among them.
+    """Tracks all storage nodes and chooses among them.
 
-    `connect(node)`: opens a chunk store on a node, and lets it report its calls to `watch`; `cluster_id`: the ID that
-    the database has for this cluster; `ways`: None to call every node at its own address.
+    `connect(node)` opens a chunk store on a node, set up to report its requests to `watch`. `cluster_id` is this
+    cluster's ID as stored in the database. If `ways` is None, every node is contacted directly at its own address.
     """
 
     def __init__(
@@ -124,24 +124,24 @@ class Nodes:
         self._view: dict[str, NodeState] = {}
         self._viewed_at = -VIEW_S
         self._read_at = -VIEW_S
-        # This counts how often the view was discarded.
+        # The number of times the cached view has been invalidated.
         self._forgotten = 0
         self._suspects: dict[str, float] = {}
-        # The log already reports these nodes as unhealthy.
+        # Nodes that have already been logged as unhealthy.
         self._logged_unhealthy: set[str] = set()
-        # For each node, this holds the time of a heartbeat, and the bytes that were sent to the node since then.
+        # Maps each node ID to the time of a heartbeat and the bytes sent to the node since then.
         self._placed: dict[str, tuple[int, int]] = {}
         self._background: set[asyncio.Task[None]] = set()
 
     async def register(
         self, intro: NodeRegistration, cluster_id: str, *, opens_tunnels: bool = False
     ) -> tuple[int, str]:
-        """Register a node. Return the capacity of all nodes, and the way to this one.
+        """Register a node, and return the pool's total capacity and the route to the node.
 
         Raises: NodeForeign, NodeIdTaken, NodeRemoved.
         """
         await self.take_cluster_id()
-        # An empty database takes over the node's cluster ID, so that the backups on the nodes can be restored.
+        # An empty database adopts the node's cluster ID, so that the backups on the nodes can be restored.
         if cluster_id != self.cluster_id and INSTANCE_ID.match(cluster_id):
             await self._db.run(restore_mode.await_backup, cluster_id)
             await self.take_cluster_id()
@@ -167,10 +167,11 @@ class Nodes:
         return pool, intro.way
 
     async def _record(self, intro: NodeRegistration) -> int:
-        """Record a registration, and return the capacity of all nodes.
+        """Save a registration and return the pool's total capacity.
 
-        A node serves no chunk before it has joined. So a known node joins even if a full disk refuses the write, or
-        nobody could download after a reboot. Its first recorded heartbeat then brings its row up to date.
+        A node doesn't serve chunks until it has joined, so a known node may join even if the write fails because the
+        disk is full. Otherwise no one could download after a reboot. The first heartbeat that is saved then brings the
+        node's row up to date.
         """
         try:
             return await self._db.run(nodes.register, intro, int(self.settings.offline_after_s * 1_000_000))
@@ -181,7 +182,7 @@ class Nodes:
         return await self._db.read(nodes.pool_capacity)
 
     async def take_cluster_id(self) -> None:
-        """Read the cluster ID from the database. It changes when a backup is restored, perhaps by another gateway."""
+        """Reload the cluster ID from the database. It changes when any gateway restores a backup."""
         self.cluster_id = (await self._db.read(restore_mode.state)).cluster_id
         self.forget_view()
 
@@ -217,15 +218,16 @@ class Nodes:
             self._welcome_back(node_id)
 
     async def view(self) -> dict[str, NodeState]:
-        """Return all registered nodes by ID, as they were at most VIEW_S ago."""
+        """Return all registered nodes by ID, cached for up to `VIEW_S` seconds."""
         if clock.monotonic() - self._viewed_at >= VIEW_S:
             asked = self._forgotten
-            # A transfer must not queue behind the long reads of its account. Other callers do use a reader's thread,
-            # because the check of readiness must notice when all of those hang.
+            # A transfer must not queue behind its account's long reads. Other callers do use a reader thread, because
+            # the readiness check has to notice when all reader threads are stuck.
             query = self._db.look if ACCOUNT.get() else self._db.read
             self._view = {node.node_id: node for node in await query(nodes.all_nodes)}
             self._read_at = clock.monotonic()
-            # If the view was discarded during this read, the change may be missing, so the next caller reads again.
+            # If the view was invalidated during this read, it may be missing that change, so make the next caller read
+            # again.
             self._viewed_at = self._read_at if asked == self._forgotten else -VIEW_S
         return self._view
 
@@ -244,7 +246,7 @@ class Nodes:
         return self._ways.of(node) if self._ways else INBOUND
 
     async def review_ways(self) -> None:
-        """Change the way to each node for which the other one has become better."""
+        """Switch each node to its other route (direct or tunnel) if that route is now better."""
         await asyncio.gather(*map(self._review_way, (await self.view()).values()))
 
     def candidate(self, node: NodeState) -> Candidate:
@@ -254,11 +256,11 @@ class Nodes:
         return Candidate(node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.earned(node))
 
     def earned(self, node: NodeState) -> float:
-        """Return how much of its share of chunks a node has earned by proofs, from 0 to 1."""
+        """Return the fraction (0 to 1) of its share of chunks that a node has earned by passing proofs."""
         return node.proofs / FULL_PROOFS if self.settings.proof_s else 1.0
 
     def are_lines_crowded(self) -> bool:
-        """Return whether a new chunk would have to wait for a slow line."""
+        """Return whether a new chunk would have to wait for a slow connection."""
         crowded = {key[0] for key, store in self._stores.items() if store.line.outward.is_crowded}
         free = sum(node.is_online and not node.barred for node in self._view.values() if node.node_id not in crowded)
         return bool(crowded) and free < self._copies_of(self._view)[0]
@@ -267,22 +269,22 @@ class Nodes:
         return self._watch.latency_s(node_id) or 0.0
 
     def speeds(self, node: NodeState) -> tuple[float, float]:
-        """Return the bytes per second that were last measured from the node and towards it, 0 if none were."""
+        """Return the last measured speeds from and to the node, in bytes per second (0 if not measured)."""
         line = self.store(node).line
         return line.inward.bytes_s, line.outward.bytes_s
 
     async def takers(self) -> dict[str, Candidate]:
-        """Return the nodes that take new chunks now, by ID. Every new copy goes to one of these.
+        """Return the nodes currently accepting new chunks, by ID. Every new copy goes to one of them.
 
-        If the healthy nodes are too few for a quorum, unhealthy ones are included, to be tried last. A copy that a slow
-        node has acknowledged is as safe as any other, and refusing all uploads would be worse.
+        If there are too few healthy nodes for a quorum, unhealthy nodes are included and tried last. A copy that a slow
+        node has acknowledged is as safe as any other, and rejecting all uploads would be worse.
         """
         view = await self.view()
         return self._takers_of(view, self._copies_of(view)[1])
 
     def health(self, node: NodeState) -> Health:
-        """Return the node's health as this gateway sees it. Its `reason` is empty if the node takes new chunks."""
-        # Add the age of the view, because the node may have fallen silent since it was read.
+        """Return the node's health as seen by this gateway. `reason` is empty if it accepts new chunks."""
+        # Add the age of the view, because the node's heartbeats may have stopped since the view was read.
         age_s = node.heartbeat_age_s + (
             clock.monotonic() - self._read_at if self._view.get(node.node_id) is node else 0
         )
@@ -300,48 +302,48 @@ class Nodes:
         if not node.is_online:
             return health.absent(vitals)
         if node.trust.has_only_stalled and not _strict_bar(node):
-            # An unwell node still gets chunks if the others are too few. So stalls alone never stop uploads.
+            # An unhealthy node still gets chunks if there are too few others, so stalls alone never block uploads.
             return replace(health.absent(vitals), problem=problems.Stalling(), is_unwell=True)
         if node.distrusted_at is not None:
             return replace(health.absent(vitals), problem=node.barred)
         return health.examine(vitals, self.settings, node.barred)
 
     async def probe(self, round_s: float = PROBE_S) -> None:
-        """Find out which nodes can be read, and how quickly they answer. `round_s`: the time between two calls."""
+        """Probe the nodes for reachability and latency. `round_s` is the interval between calls."""
         view = await self.view()
         await self._reachability.probe(view.values(), self.store, round_s)
         self._log_health([node for node in view.values() if node.is_online])
 
     def probe_soon(self) -> None:
-        """Let the next round probe the idle nodes too. They may have stopped answering up to two minutes ago."""
+        """Include idle nodes in the next probe run, as they may have stopped responding up to two minutes ago."""
         self._watch.make_probes_due()
 
     async def read_elsewhere(self) -> set[str]:
-        """Return the online nodes that have answered another gateway since they stopped answering this one."""
+        """Return the online nodes that have responded to another gateway since they began failing on this one."""
         online = [node for node in (await self.view()).values() if node.is_online]
         return {node.node_id for node in online if node.answer_age_s < self._watch.failing_s(node.node_id) - VIEW_S}
 
     async def have_all_answered(self) -> bool:
-        """Return whether every online node has answered this gateway since its start."""
+        """Return whether every online node has responded to this gateway since the gateway started."""
         return all(node.node_id in self._watch.answered for node in (await self.view()).values() if node.is_online)
 
     async def probe_round(self, round_s: float) -> None:
-        """Run one round of probes. Every gateway does this, because each has its own connections to the nodes."""
+        """Run the probes once. Every gateway does this, because each has its own connections to the nodes."""
         self._watch.begin_round(asleep_s=self.settings.offline_after_s + round_s)
         try:
             await self.probe(round_s)
         except CloudError:
-            # The failures are forgotten, because without the database other gateways could not record their answers.
+            # Discard the failures: while the database was down, other gateways couldn't record the responses they got.
             self._watch.keep_failures_of(())
             raise
 
     def is_any_away(self) -> bool:
-        """Return whether a node was offline, or late with its heartbeats, when the view was last read."""
+        """Return whether any node was offline or had overdue heartbeats when the view was last read."""
         late_s = health.BEATS * self.settings.heartbeat_s
         return any(not node.is_online or node.heartbeat_age_s > late_s for node in self._view.values())
 
     async def resting(self) -> set[str]:
-        """Return the online nodes on which no routine reads should begin now, so that their disks can spin down."""
+        """Return the online nodes that routine reads should avoid for now, so that their disks can spin down."""
         online = [node for node in (await self.view()).values() if node.is_online]
         moment = online[0].read_at if online else 0
         return self._disk_rest.observe({node.node_id: node.used_bytes for node in online}, moment)
@@ -349,12 +351,12 @@ class Nodes:
     async def place(self, length: int) -> Placing:
         """Choose nodes for a new chunk of `length` bytes.
 
-        Raises: NodesTooFew, PoolFull. The caller must not store the chunk after these errors.
+        Raises: NodesTooFew, PoolFull. In either case, the caller must not store the chunk.
         """
         return (await self.place_each([length]))[0]
 
     async def place_each(self, lengths: Iterable[int]) -> list[Placing]:
-        """Do as `place` for several chunks, and examine the nodes only once."""
+        """Choose nodes for several chunks, like `place`, but check the nodes only once."""
         view = await self.view()
         wanted, quorum = self._copies_of(view)
         online = sum(node.is_online for node in view.values())
@@ -371,12 +373,14 @@ class Nodes:
         return placings
 
     def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
-        """Return the error that says why a chunk of `length` bytes cannot get `quorum` copies.
+        """Return the error that explains why a chunk of `length` bytes can't get `quorum` copies.
 
-        `chosen`: the nodes that placement has already considered. `usable`: how many of them can take the chunk.
+        `chosen` is the set of nodes that placement has already considered, and `usable` is how many of them can accept
+        the chunk.
 
-        The other nodes with free storage are added in groups, beginning with the cause that passes soonest. The error
-        names the group that would complete the quorum. The pool is full only if all of them together would not.
+        The remaining nodes with free space are grouped by what's wrong with them, and the groups are added in turn,
+        starting with the problem that clears up soonest. The error names the group that would complete the quorum. The
+        pool is only reported as full if all groups together still fall short.
         """
         others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
         with_storage = [node for node in others if self._free_bytes(node) >= max(length, 1)]
@@ -397,19 +401,19 @@ class Nodes:
         return PoolFull(candidates=usable, quorum=quorum)
 
     async def copies(self) -> tuple[int, int]:
-        """Return how many copies of a new chunk are wanted, and how many are required."""
+        """Return the target and minimum number of copies for a new chunk."""
         return self._copies_of(await self.view())
 
     def heard_at(self, node_id: str) -> int:
-        """Return the time of the node's last heartbeat that this gateway has read from the database, 0 for none."""
+        """Return the time of the node's last heartbeat as this gateway last read it from the database, or 0."""
         return self._view[node_id].last_heartbeat_at if node_id in self._view else 0
 
     def note_placed(self, node_id: str, length: int, heard_at: int) -> None:
-        """Subtract a new chunk from the node's free storage, until the node's next heartbeat reports the new value.
+        """Subtract a new chunk from the node's free space until its next heartbeat reports the real value.
 
-        `heard_at`: the time of the node's last heartbeat before the chunk was sent. If another one has arrived since,
-        it may already include the chunk, so nothing is subtracted. Too high a value does no harm, because a full node
-        refuses chunks itself. Too low a value could refuse an upload although there is enough storage.
+        `heard_at` is the time of the node's last heartbeat before the chunk was sent. A newer heartbeat may already
+        include the chunk, so nothing is subtracted if one has arrived. Overestimating free space is harmless, because a
+        full node rejects chunks itself. Underestimating it could reject an upload that would have fitted.
         """
         at, placed = self._placed.get(node_id, (0, 0))
         if heard_at >= at:
@@ -419,7 +423,7 @@ class Nodes:
         return clock.monotonic() - self._suspects.get(node_id, -SUSPECT_S) < SUSPECT_S
 
     def report(self, node_id: str, chunk_id: str, error: CloudError) -> None:
-        """Handle a node's failure with a chunk: mark a bad copy for repair, or try an unreachable node last for now."""
+        """Handle a failed chunk request: mark a bad copy for repair, or try an unreachable node last for now."""
         log.warning("%s failed on chunk %s: %s", node_id, chunk_id, error)
         if isinstance(error, ChunkMissing | ChunkCorrupt | DiskFailed):
             self._run_in_background(self._mark_bad(chunk_id, node_id, error.code))
@@ -435,7 +439,7 @@ class Nodes:
             await store.close()
 
     def _takers_of(self, view: dict[str, NodeState], quorum: int) -> dict[str, Candidate]:
-        """Return the healthy online nodes. If they are fewer than `quorum`, add the unwell ones as suspects."""
+        """Return the healthy online nodes. If there are fewer than `quorum`, add unhealthy nodes as suspects."""
         found = {node_id: self.health(node) for node_id, node in view.items() if node.is_online}
         takers = {node_id: self.candidate(view[node_id]) for node_id, one in found.items() if not one.problem}
         if len(takers) < quorum:
@@ -444,7 +448,7 @@ class Nodes:
         return takers
 
     def required_in(self, view: dict[str, NodeState]) -> list[NodeState]:
-        """Return the nodes on which uploads depend: neither a draining one, nor a small box that has filled up."""
+        """Return the nodes that uploads depend on: all but draining nodes and small nodes that have filled up."""
         staying = [node for node in view.values() if node.draining_at is None]
         staying.sort(key=lambda node: node.registered_at)
         usage = {node.node_id: (node.capacity_bytes - self._free_bytes(node), node.capacity_bytes) for node in staying}
@@ -452,7 +456,7 @@ class Nodes:
         return [node for node in staying if node.node_id not in outgrown_ids]
 
     def _copies_of(self, view: dict[str, NodeState]) -> tuple[int, int]:
-        """Return the wanted and the required copies."""
+        """Return the target and minimum number of copies."""
         factor = self.settings.replication_factor
         staying_count = sum(node.draining_at is None for node in view.values())
         required_count = len(self.required_in(view))
@@ -465,31 +469,32 @@ class Nodes:
         return node.node_id, *(self._ways.place(node) if self._ways else (node.host, node.port))
 
     async def _review_way(self, node: NodeState) -> None:
-        """Switch between a node's own address and its tunnel if the other is better, unless the node is silent."""
+        """Switch a node between its direct address and its tunnel if that helps, unless its heartbeats stopped."""
         if not self._ways or node.heartbeat_age_s >= self.settings.offline_after_s:
             return
         is_failing = self._watch.failing_s(node.node_id) > 0 or self.is_suspect(node.node_id)
         if await self._ways.review(node, is_failing=is_failing):
-            # Calls on the way that was left may finish. A connection from an earlier use of the new way may be dead.
+            # Requests on the old route are allowed to finish. But a connection left over from an earlier use of the new
+            # route may be dead.
             stale = self._stores.pop(self._key(node), None)
             self._welcome_back(node.node_id)
             if stale:
                 await stale.close()
 
     async def _reconnect(self, node_id: str) -> None:
-        """Close the connections to a node that has just started, so that the next call opens a new one.
+        """Close the connections to a node that has just started, so that the next request opens a new one.
 
-        A connection to the node's previous process waits up to two seconds before it connects again. Calls to the node
-        would fail until then, and the node would count as unhealthy.
+        A connection to the node's previous process waits up to two seconds before reconnecting. Until then, requests to
+        the node would fail and it would be considered unhealthy.
         """
         for key in [key for key in self._stores if key[0] == node_id]:
             await self._stores.pop(key).close()
 
     def _log_health(self, online: Iterable[NodeState]) -> None:
-        """Log each change of a node's health once. Record no event, because other gateways may see another health."""
+        """Log each change in a node's health once. No event is recorded, because other gateways may disagree."""
         healths = {node.node_id: self.health(node) for node in online}
         reasons = {node_id: one.reason for node_id, one in healths.items() if one.is_unwell}
-        # A node that has gone offline or become read-only is no longer unwell, but it has not recovered.
+        # A node that has gone offline or become read-only no longer has `is_unwell` set, but it hasn't recovered.
         healthy = {node_id for node_id, one in healths.items() if not one.problem}
         for node_id in reasons.keys() - self._logged_unhealthy:
             log.warning("this gateway has stopped sending new chunks to %s: %s", node_id, reasons[node_id])
@@ -523,7 +528,7 @@ class Nodes:
 
 
 def _strict_bar(node: NodeState) -> problems.NodeProblem | None:
-    """Return why a node gets no chunks even if the other nodes are too few. Distrust for stalls is no such reason."""
+    """Return why a node gets no chunks even when there are too few others. Distrust for stalls doesn't count."""
     if node.trust.has_only_stalled and node.draining_at is None:
         return node.write_problem
     return node.barred

@@ -1,7 +1,8 @@
-"""Probe the nodes, and record in the database whether the cluster can read them.
+"""Probe the nodes, and record in the database whether the cluster can read from them.
 
-Heartbeats only show that a node reaches a gateway. Every gateway records the answers that it gets, and a node is
-unreachable when none has got one for a while. So a single gateway that is cut off takes no node offline.
+Heartbeats only show that a node can reach a gateway, not the reverse. Every gateway records the responses it gets, and
+a node is marked unreachable when no gateway has had a response for a while. This way, a single gateway that is cut off
+can't take any node offline.
 """
 
 from __future__ import annotations
@@ -23,18 +24,22 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# An answer is recorded at most this many times within `offline_after_s`.
+# The maximum number of times a node's response is recorded within `offline_after_s`.
 RECORDS = 3
 
-# An idle node that answers is probed once in this many rounds, because its holder pays for every byte on its line.
+# The number of runs between probes of an idle, responsive node. Its owner pays for every byte of traffic.
 IDLE_ROUNDS = 24
 
-# A round waits this long for its probes. Slower ones continue, so that one node does not delay the probes of others.
+# How long a run waits for its probes. Slower probes continue in the background, so that one node can't delay the probes
+# of the others.
 PATIENCE_S = 1.0
 
 
 class Reachability:
-    """`on_change(node_id, is_reachable)` is called when this gateway has changed a node's state."""
+    """Tracks which nodes are reachable.
+
+    Calls `on_change(node_id, is_reachable)` whenever this gateway changes a node's state.
+    """
 
     def __init__(
         self, database: Database, settings: Cluster, watch: NodeWatch, on_change: Callable[[str, bool], None]
@@ -46,7 +51,7 @@ class Reachability:
         self._probes: dict[str, asyncio.Task[None]] = {}
 
     async def probe(self, known: Iterable[NodeState], store: Callable[[NodeState], Probed], round_s: float) -> None:
-        """Probe the nodes that send heartbeats. `round_s`: the time between two rounds of any gateway."""
+        """Probe the nodes that are sending heartbeats. `round_s` is the interval between runs on any gateway."""
         running = [
             one for one in known if one.is_online or (one.is_unreachable and one.heartbeat_age_s < self._silence_s)
         ]
@@ -64,7 +69,7 @@ class Reachability:
             await asyncio.wait(new.values(), timeout=PATIENCE_S)
         for node in running:
             if node.is_online and self._watch.failing_s(node.node_id) >= self._silence_s:
-                # Another gateway that finds the node idle records its answers only at that longer interval.
+                # Another gateway that sees the node as idle only records its responses at the longer, idle interval.
                 await self._give_up(node, max(self._silence_s, idle_interval_s) + 2 * round_s)
 
     async def close(self) -> None:
@@ -73,7 +78,7 @@ class Reachability:
         await asyncio.gather(*self._probes.values(), return_exceptions=True)
 
     async def _probe(self, node: NodeState, store: Probed) -> None:
-        """Probe a node, and record its answer if it was unreachable or if the last record is getting old."""
+        """Probe a node, and record the response if the node was unreachable or the last record is getting old."""
         is_due = node.is_unreachable or node.answer_age_s >= self._silence_s / RECORDS
         if not await self._watch.probe(node.node_id, store) or not is_due:
             return
@@ -85,7 +90,7 @@ class Reachability:
             log.warning("couldn't record the probe response from %s: %s", node.node_id, error)
 
     async def _give_up(self, node: NodeState, unanswered_s: float) -> None:
-        """Take a node offline if no gateway has recorded an answer from it for `unanswered_s`."""
+        """Mark a node offline if no gateway has recorded a response from it for `unanswered_s`."""
         if node.answer_age_s < unanswered_s:
             return
         limits_us = int(self._silence_s * 1_000_000), int(unanswered_s * 1_000_000)

@@ -1,4 +1,4 @@
-"""Collect the calls that a node refused. Its next heartbeat reports them to the gateway, which records them."""
+"""Collect the requests that a node has rejected. The next heartbeat reports them to the gateway, which records them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from cloudgrpc.core.nodes.peers import VISITOR
 if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
-# A heartbeat reports at most this many different refusals. More would tell operators little.
+# The maximum number of distinct rejections per heartbeat. Reporting more wouldn't tell admins much.
 MAX_REFUSALS = 20
 
 
@@ -20,7 +20,7 @@ class Refused:
     error_code: str
     message: str
     method: str
-    # This is the caller's address.
+    # The client's IP address.
     peer: str
 
 
@@ -29,9 +29,10 @@ class Refusals:
         self._waiting: list[Refused] = []
 
     def note(self, method: str, error: CloudError, peer: str = "") -> None:
-        """Keep a refusal for the next heartbeat.
+        """Queue a rejection for the next heartbeat.
 
-        `peer`: the address of a refused connection, or "" for a refused call, whose caller is known from its context.
+        `peer` is the address of a rejected connection. Leave it empty for a rejected request, where the client's
+        address comes from the request context.
         """
         if not is_recorded(error):
             return
@@ -43,5 +44,5 @@ class Refusals:
         return list(self._waiting)
 
     def forget_reported(self, these: list[Refused]) -> None:
-        """Forget refusals that the gateway has received."""
+        """Remove the rejections that the gateway has received."""
         self._waiting = [one for one in self._waiting if one not in these]

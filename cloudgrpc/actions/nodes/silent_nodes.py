@@ -1,4 +1,4 @@
-"""Take the nodes offline whose heartbeats have stopped (a failure detector with a fixed timeout)."""
+"""Mark nodes offline when their heartbeats stop (a failure detector with a fixed timeout)."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ class SilentNodes:
         self._last_round_s = clock.monotonic()
 
     async def round(self) -> None:
-        """Mark the nodes without recent heartbeats as offline.
+        """Mark nodes without a recent heartbeat as offline.
 
-        A gateway that was down, suspended or without its database has missed heartbeats. So it first gives every node
-        time to send a new one.
+        A gateway that was down, suspended or cut off from its database will have missed heartbeats, so it first gives
+        every node time to send a new one.
         """
         silence_s = self._nodes.settings.offline_after_s
         moment = clock.monotonic()

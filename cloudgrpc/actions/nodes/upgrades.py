@@ -1,7 +1,7 @@
-"""Answer the nodes' reports about their program with the next step of their upgrade.
+"""Respond to each node's version report with the next step of its upgrade.
 
-This is the gateway's side of the rolling upgrade in `core.nodes.upgrades`. A node gets its turn only while the other
-nodes can serve all its chunks.
+This is the gateway's side of the rolling upgrade in `core.nodes.upgrades`. A node only gets its turn while the other
+nodes can serve all of its chunks.
 """
 
 from __future__ import annotations
@@ -22,12 +22,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-# A probe delays the answer to a heartbeat, for which the node waits 5 s.
+# The probe timeout. A probe delays the heartbeat response, and the node only waits 5 s for that response.
 PROBE_S = 3.0
 
 
 class NodeUpgrades:
-    """`offer` returns the release that this server offers, and may read files."""
+    """Coordinates rolling upgrades of the nodes.
+
+    `offer` returns the release that this server offers. It may read files.
+    """
 
     def __init__(self, database: Database, nodes: Nodes, watch: NodeWatch, offer: Callable[[], Offer]) -> None:
         self._db = database
@@ -39,11 +42,12 @@ class NodeUpgrades:
         return await asyncio.to_thread(self._offer)
 
     async def hear(self, node_id: str, report: rules.Report) -> rules.Order | None:
-        """Record a report, and return what the node must do, or None if nothing."""
+        """Record a node's report and return its next instruction, or None if it has nothing to do."""
         node = await self._current(node_id)
         if node is None:
             return None
-        # This is the usual heartbeat. No stage of a report equals the record of a running upgrade.
+        # The common case: nothing has changed. While an upgrade is running, the stored state never equals a reported
+        # stage.
         if node.version == report.version and node.upgrade == report.stage:
             return None
 
@@ -64,16 +68,16 @@ class NodeUpgrades:
         return (await self._nodes.view()).get(node_id)
 
     async def _offer_turn(self, node_id: str) -> None:
-        # A node may be silent for its whole trial, and then needs time to start its earlier program again.
+        # A node may send no heartbeats for the whole test period, and then needs time to restart its previous version.
         trial_s = rules.TRIAL_SILENCES * self._nodes.settings.offline_after_s
         await self._db.run(upgrades.take_turn, node_id, patience_us=int(2 * trial_s * SECOND_US))
         self._nodes.forget_view()
 
     async def _next_step(self, node: NodeState, report: rules.Report) -> str:
-        """Return what a node whose upgrade is running must do next: fetch the release, switch to it, or keep it."""
+        """Return the next step of a running upgrade: fetch the release, switch to it or keep it."""
         if node.upgrade != rules.SWITCHING:
             return rules.FETCH
-        # The node keeps the new program only when the gateway has read from it.
+        # The node only keeps the new version once the gateway has successfully read from it.
         if report.stage == rules.TRYING and await self._answers(node):
             return rules.KEEP
         return rules.SWITCH
@@ -82,7 +86,7 @@ class NodeUpgrades:
         """Return whether every file stays readable while the node restarts."""
         view = await self._nodes.view()
         others = [one for one in view.values() if one.node_id != node_id and one.is_online and not one.distrusted_at]
-        # The others are asked now, because one that has just died still counts as online.
+        # Probe the other nodes now, because a node that has just died is still marked as online.
         answers = await asyncio.gather(*map(self._answers, others))
         readable = {one.node_id for one, has_answered in zip(others, answers, strict=True) if has_answered}
         return await self._db.read(upgrades.can_spare, node_id, readable)

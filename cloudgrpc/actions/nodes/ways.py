@@ -1,7 +1,7 @@
-"""Decide how this gateway reaches each node: at the node's own address, or through the tunnels that the node opens.
+"""Choose this gateway's route to each node: directly to the node's address, or through the tunnels the node opens.
 
-The own address is preferred, because clients and other nodes can then use it, too. Every gateway decides for itself,
-and begins with the way that was found when the node registered.
+The direct route is preferred, because clients and other nodes can then use it too. Each gateway decides for itself,
+starting with the route that was detected when the node registered.
 """
 
 from __future__ import annotations
@@ -24,28 +24,31 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# This allows four round trips on a distant line, and is less than a node waits for its registration.
+# Long enough for four round trips on a long-distance connection, but shorter than the node's registration timeout.
 CALLBACK_S = 3.0
 
-# This timeout is longer, because a new tunnel may have to be opened first.
+# Longer than the direct timeout, because a new tunnel may have to be opened first.
 TUNNEL_S = 10.0
 
-# An address that does not answer is called ever less often, up to this pause. It may belong to another machine.
+# The maximum backoff between attempts to reach an unresponsive address, which may belong to another machine.
 LONGEST_PAUSE_S = 300.0
 
 
 @dataclass
 class _Decision:
-    # This is what the database said when the decision was made.
+    # The node's registration in the database at the time of the decision.
     registered: tuple[object, ...]
     way: str
     decided_at: float
-    # The node's own address was last tried at this time.
+    # When the node's direct address was last tried.
     tried_at: float
 
 
 class Ways:
-    """`answers(node_id, place, timeout_s)` returns whether the node answers a new connection at that host and port."""
+    """Chooses between the direct route and the tunnel for each node.
+
+    `answers(node_id, place, timeout_s)` returns whether the node responds to a new connection at that host and port.
+    """
 
     def __init__(self, tunnels: Tunnels, answers: Answers) -> None:
         self._tunnels = tunnels
@@ -56,20 +59,20 @@ class Ways:
         return self._decision(node).way
 
     def place(self, node: NodeState) -> tuple[str, int]:
-        """Return the host and port to which this gateway connects."""
+        """Return the host and port that this gateway connects to."""
         return self._tunnels.place(_folder(node)) if self.of(node) == TUNNEL else (node.host, node.port)
 
     async def find(self, intro: NodeRegistration) -> str:
-        """Return the way to a node that is registering, and that opens tunnels."""
+        """Detect the route to a registering node that opens tunnels."""
         return INBOUND if await self._answers(intro.node_id, (intro.host, intro.port), CALLBACK_S) else TUNNEL
 
     def forget(self, node_id: str) -> None:
         self._decisions.pop(node_id, None)
 
     async def review(self, node: NodeState, *, is_failing: bool) -> bool:
-        """Change to the other way if it is better now, and return whether it was.
+        """Switch to the other route if it's now better, and return whether the route changed.
 
-        The own address of a node with tunnels is tried less and less often.
+        While a node is reached through its tunnel, its direct address is retried with increasing backoff.
         """
         decision = self._decision(node)
         moment = clock.monotonic()

@@ -1,1 +1,1 @@
-"""Payments: sell storage to users, and compare payments with the records of Campay, the payment provider."""
+"""Payments: sell storage to users, and reconcile payments with Campay, the payment provider."""

@@ -1,6 +1,6 @@
-"""Let buyers claim transfers, and let operators decide about claims and set the places to pay.
+"""Let customers claim transfers, and let admins review claims and set the payment numbers.
 
-`core.payments.transfers` explains the rules.
+See `core.payments.transfers` for the rules.
 """
 
 from __future__ import annotations
@@ -42,12 +42,16 @@ PAYER_LETTERS = 60
 REASON_LETTERS = 200
 ORDERS_AT_ONCE = 200
 
-# A change of the places stays among the warnings for this long, so that an alert can be retried.
+# How long a payment number change stays in the warnings, so that its alert can be retried.
 PLACES_WARNING_US = DAY_US
 
 
 class Claims:
-    """`save_changes` brings the latest changes onto the nodes. No provider could repeat them after a restore."""
+    """Handles transfer claims and payment numbers.
+
+    `save_changes` saves the latest changes to the nodes, because no payment provider could supply them again after a
+    restore.
+    """
 
     def __init__(
         self,
@@ -64,10 +68,12 @@ class Claims:
         self.save_changes = save_changes
 
     async def claim(self, caller: Caller, payment_id: str, text: str, payer: str) -> Payment:
-        """Claim an order as paid. `text` is the transaction ID or a whole SMS, of which only the IDs are kept.
+        """Claim that an order has been paid.
 
-        A buyer without an ID leaves `text` empty, and gives her number as `payer`.
-        Raises: TransactionIdUnclear, InvalidField, PhoneWrong, and what `claims.claim` raises.
+        `text` is the transaction ID or a whole SMS, from which only the IDs are kept. A customer who has no ID leaves
+        `text` empty and gives their phone number as `payer`.
+
+        Raises: TransactionIdUnclear, InvalidField, PhoneWrong, and anything that `claims.claim` raises.
         """
         checked_payer = _optional_line("payer", payer, PAYER_LETTERS)
         has_no_id = bool(checked_payer) and not text.strip()
@@ -94,9 +100,11 @@ class Claims:
         return payment
 
     async def _sealed_phone(self, caller: Caller, payer: str) -> str:
-        """Return the payer's number encrypted. Raises: PhoneWrong if it is no mobile number of the drive's country.
+        """Return the payer's phone number, encrypted.
 
-        Once the payment is confirmed, the account's reminders go to this number by SMS.
+        Once the payment is confirmed, the account's SMS reminders go to this number.
+
+        Raises: PhoneWrong if it isn't a mobile number in the site's country.
         """
         settings = await self._db.read(site.current, self._configured_site)
         number = phone.normalised(payer, settings.country)
@@ -107,7 +115,7 @@ class Claims:
         return await self._db.read(claim_lists.with_proposals, settings.currency)
 
     async def confirm(self, operator: Operator, confirmation: Confirmation) -> Payment:
-        """Credit a claim. Raises: InvalidField, and what `claims.confirm` raises."""
+        """Confirm and credit a claim. Raises: InvalidField, and anything that `claims.confirm` raises."""
         _check_amount("received_amount", confirmation.received_amount, minimum=1)
         if confirmation.difference not in ["", *Difference]:
             raise InvalidField(field="difference", reason=faults.NotOneOf(values=", ".join(Difference)))
@@ -120,7 +128,7 @@ class Claims:
     async def refuse(
         self, operator: Operator, payment_id: str, reason: str, returned_amount: int = 0, transaction_id: str = ""
     ) -> Payment:
-        """Refuse a claim. Raises: InvalidField, and what `claims.refuse` raises."""
+        """Reject a claim. Raises: InvalidField, and anything that `claims.refuse` raises."""
         _check_amount("returned_amount", returned_amount, minimum=0)
         checked_reason = _optional_line("reason", reason, REASON_LETTERS)
         refusing = partial(claims.refuse, transaction_id=_checked_id(transaction_id) if transaction_id else "")
@@ -134,13 +142,13 @@ class Claims:
         return await self._db.read(places.current)
 
     async def set_places(self, operator: Operator, new_places: Sequence[Place]) -> None:
-        """Replace all places to pay. Raises: InvalidField."""
+        """Replace all payment numbers. Raises: InvalidField."""
         check_places(new_places)
         await self._db.run(places.replace, new_places, VISITOR.get(), operator.name)
         await self.save_changes()
 
     async def expire_orders(self) -> None:
-        """Cancel the orders that nobody has claimed in time or in their currency, and delete old transactions."""
+        """Cancel unclaimed orders that have expired or use a former currency, and delete old transactions."""
         settings = await self._db.read(site.current, self._configured_site)
         for payment_id in await self._db.read(claims.stale_orders, settings.currency, ORDERS_AT_ONCE):
             await self._db.run(claims.cancel_order, payment_id)
@@ -148,12 +156,12 @@ class Claims:
             await self._db.run(transactions.expire)
 
     async def concerns(self) -> list[Concern]:
-        """Return the warnings about open claims and changed places, from which the alerts are made."""
+        """Return the warnings about open claims and changed payment numbers, which are used to send alerts."""
         return await self._db.read(_concerns, self._claims_url)
 
 
 def _concerns(claims_url: str) -> list[Concern]:
-    """Return the warnings about incoming money, a recent change of the places to pay, and waiting claims."""
+    """Return warnings about incoming money, recently changed payment numbers and pending claims."""
     found = alarms.concerns()
     place_list = places.stored()
     if abs(now() - place_list.changed_at) < PLACES_WARNING_US:
@@ -173,7 +181,10 @@ def _optional_line(field: str, text: str, maximum: int) -> str:
 
 
 def _checked_id(typed: str) -> str:
-    """Return an ID from the operator's statement in capital letters. Raises: InvalidField, TransactionIdUnclear."""
+    """Validate and upper-case an ID from the admin's statement.
+
+    Raises: InvalidField, TransactionIdUnclear.
+    """
     transaction_id = _optional_line("transaction_id", typed, transaction_ids.MAX_ID_LETTERS).upper()
     if len(transaction_ids.key(transaction_id)) < transaction_ids.MIN_KEY_LETTERS:
         raise TransactionIdUnclear

@@ -1,7 +1,7 @@
-"""Hand the buyer of a gift its code and its link, as often as she asks.
+"""Give the customer who bought a gift its code and link, as often as they ask.
 
-The database holds only the digests of codes. So a gift's code is not random, but derived from the ID of its purchase by
-a keyed hash, which only the gateways can compute.
+The database only stores digests of codes, so a gift's code can't be random. Instead it's derived from the purchase ID
+with a keyed hash that only the gateways can compute.
 """
 
 from __future__ import annotations
@@ -21,14 +21,17 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class GiftVoucher:
-    """`url` opens the page that redeems `code`. It is "" if the gateway serves no page."""
+    """A gift's code, and the `url` of the page that redeems it ("" if the gateway serves no web app)."""
 
     code: str
     url: str
 
 
 class Gifts:
-    """`page` is the address of the drive's page, or "". `save_changes` brings the latest changes onto the nodes."""
+    """Issues gift vouchers.
+
+    `page` is the web app's URL, or "". `save_changes` saves the latest changes to the nodes.
+    """
 
     def __init__(
         self, database: Database, digest_key: str, page: str, save_changes: Callable[[], Awaitable[None]]
@@ -39,11 +42,11 @@ class Gifts:
         self._save_changes = save_changes
 
     async def voucher(self, caller: Caller, payment_id: str) -> GiftVoucher:
-        """Return the voucher of a paid and unused gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
+        """Return the voucher for a paid, unredeemed gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
         code = voucher_codes.of_gift(self._key, payment_id)
         is_new = await self._db.run(gifts.issue_voucher, caller, payment_id, voucher_codes.digest(code))
         if is_new:
-            # A link that was sent must still work if the server is lost a moment later.
+            # A link that has been sent must still work if the server is lost a moment later.
             await self._save_changes()
         url = f"{self._page}{voucher_codes.GIFT_PATH}{code}" if self._page else ""
         return GiftVoucher(code, url)

@@ -1,6 +1,6 @@
-"""Read the operator's statements and forwarded SMS into her list of incoming transactions, and manage the forwarder.
+"""Import the admin's statements and forwarded SMS as incoming transactions, and manage the forwarder.
 
-No text of a statement or SMS is stored or logged.
+The text of a statement or SMS is never stored or logged.
 """
 
 from __future__ import annotations
@@ -58,7 +58,10 @@ class ForwarderState:
 
 
 class Incoming:
-    """`save_changes` brings the latest changes onto the nodes. `page` is the drive's address, or "" without one."""
+    """Handles incoming transactions and the SMS forwarder.
+
+    `save_changes` saves the latest changes to the nodes. `page` is the web app's URL, or "" if there isn't one.
+    """
 
     def __init__(
         self, database: Database, save_changes: Callable[[], Awaitable[None]], configured_site: SiteSettings, page: str
@@ -69,20 +72,20 @@ class Incoming:
         self._page = page
 
     async def read(self, statement: bytes, password: str) -> list[Entry]:
-        """Return the entries of a file or of pasted text. Raises: as `statement_files.text_of`."""
+        """Parse a file or pasted text into entries. Raises: the same errors as `statement_files.text_of`."""
         text = await statement_files.text_of(statement, password)
-        # A long statement takes a few seconds, for which the gateway must not stand still.
+        # Parsing a long statement takes a few seconds, which must not block the gateway.
         return await asyncio.to_thread(reading.read_statement, text, await self._currency(), await self._own_numbers())
 
     async def compare(self, entries: list[Entry]) -> list[tuple[Claim, Finding]]:
-        """Return what these entries alone say about each open claim."""
+        """Compare each open claim against these entries alone, and return the findings."""
         open_claims = await self._db.read(claim_lists.open_claims, await self._currency())
         claimed = [claim.claimed for claim in open_claims]
         findings = await asyncio.to_thread(matching.reconcile, entries, claimed, await self._db.read(now))
         return list(zip(open_claims, findings, strict=True))
 
     async def import_entries(self, operator: Operator, entries: list[Entry]) -> int:
-        """Keep the money that these entries report, and count the new transactions. Raises: DriveRestored."""
+        """Store the transactions in these entries, and return how many are new. Raises: DriveRestored."""
         added = await self._db.run(intake.import_entries, entries, VISITOR.get(), operator.name)
         await self._save_changes()
         return added
@@ -94,23 +97,26 @@ class Incoming:
         await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), operator.name)
 
     async def check_key(self, key: str) -> None:
-        """Refuse a stranger before the SMS is read. Raises: ForwarderKeyWrong."""
+        """Reject an unauthorised caller before the SMS is read. Raises: ForwarderKeyWrong."""
         settings = await self._db.read(forwarder.stored)
         if not settings.accepts(key):
             raise ForwarderKeyWrong
 
     async def deliver(self, key: str, envelope: Envelope, text: str) -> None:
-        """Take a forwarded SMS. Raises: as `intake.deliver`."""
+        """Process a forwarded SMS. Raises: the same errors as `intake.deliver`."""
         entry = await asyncio.to_thread(reading.read_message, text, await self._currency(), await self._own_numbers())
         await self._db.run(intake.deliver, key, envelope, entry)
-        # The phone never sends an SMS again once it has the answer.
+        # Once the phone gets a response, it never resends the SMS.
         await self._save_changes()
 
     async def forwarder_state(self) -> ForwarderState:
         return await self._db.read(_forwarder_state, self._configured_site)
 
     async def set_forwarder(self, operator: Operator, rules: Rules, *, new_key: bool) -> str:
-        """Replace the rules, and return the new address, or "". Raises: InvalidField, ForwarderNeedsPage."""
+        """Replace the rules, and return the new forwarding URL, or "" if no new key was requested.
+
+        Raises: InvalidField, ForwarderNeedsPage.
+        """
         completed = _with_default_caps(rules, await self._db.read(site.current, self._configured_site))
         completed.check()
         if new_key and not self._page:
@@ -142,14 +148,14 @@ def _forwarder_state(configured_site: SiteSettings) -> ForwarderState:
     stored = forwarder.stored()
     settings = site.current(configured_site)
     rules = stored.rules
-    # Caps in a former currency allow no confirmation, and are no guide for new ones.
+    # Caps set in a previous currency don't allow any confirmations, and are no basis for new caps.
     if rules.currency != settings.currency:
         rules = _with_default_caps(replace(rules, confirms=False, max_payment=0, max_day=0), settings)
     return ForwarderState(rules, bool(stored.key_digest), alarms.is_forwarder_silent(), forwarder.last_deliveries())
 
 
 def _with_default_caps(rules: Rules, settings: SiteSettings) -> Rules:
-    """Return the rules in the drive's currency, with each cap of 0 derived from the highest price."""
+    """Return the rules in the site's currency, deriving any cap of 0 from the highest tier price."""
     max_payment = rules.max_payment or max((tier.price_xaf for tier in settings.tiers), default=0)
     max_day = rules.max_day or min(max_payment * DEFAULT_PAYMENTS_PER_DAY, MAX_PRICE_XAF)
     return replace(rules, max_payment=max_payment, max_day=max_day, currency=settings.currency)

@@ -1,4 +1,4 @@
-"""List all payments for operators, and carry out what an operator decides about a payment."""
+"""List all payments for admins, and apply their decisions about individual payments."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ PAGE_USUAL = 100
 REASON_LETTERS = 200
 USER_LETTERS = 320
 
-# The wait for Campay is short, because operators need the other totals even if Campay hangs.
+# A short timeout, because admins need the other totals even if Campay hangs.
 BALANCE_S = 3.0
 
 ID_BEGINS = re.compile(r"[0-9a-f]{0,32}")
@@ -47,7 +47,10 @@ class PaymentAdmin:
         self._reconciler = reconciler
 
     async def list(self, wanted: Filter, page_size: int, page_token: str) -> tuple[list[Payment], str]:
-        """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of payments, newest first, and the next page's token ("" on the last page).
+
+        Raises: InvalidField.
+        """
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         after = read_token(page_token, int, str)
         found, last = await self._db.read(payment_lists.page, wanted, after, limit)
@@ -66,27 +69,26 @@ class PaymentAdmin:
             return None
 
     async def reconcile(self, operator: Operator, payment_id: str) -> Payment:
-        """Ask Campay about a payment and return it. Raises: PaymentUnknown, PaymentsOff, CampayDown."""
+        """Check a payment with Campay and return it. Raises: PaymentUnknown, PaymentsOff, CampayDown."""
         await self._check_is_of_campay(payment_id)
         await self._db.run(payment_admin.record_reconciling, payment_id, VISITOR.get(), operator.name)
         await self._reconciler.reconcile(payment_id)
         return await self._db.read(payments.known, payment_id)
 
     async def set_reference(self, operator: Operator, payment_id: str, reference: str) -> Payment:
-        """Record Campay's reference for a payment that has none, if Campay's record matches, and return the payment.
+        """Set the Campay reference on a payment that has none, if Campay's record matches. Return the payment.
 
-        Raises: InvalidField, and what `PaymentReconciler.adopt` raises.
+        Raises: InvalidField, and anything that `PaymentReconciler.adopt` raises.
         """
         checked = reference.strip()
         if not REFERENCE.fullmatch(checked):
             raise InvalidField(field="transaction_ref", reason=faults.NotReference())
         await self._check_is_of_campay(payment_id)
-        # `VISITOR` is the context variable that holds the caller of the current request.
         await self._reconciler.adopt(payment_id, checked, VISITOR.get(), operator.name)
         return await self._db.read(payments.known, payment_id)
 
     async def refund(self, operator: Operator, payment_id: str, reason: str) -> tuple[Payment, int, int]:
-        """Take back the storage that a refunded payment bought.
+        """Remove the storage that a refunded payment bought.
 
         Return the payment, and the account's new quota and usage in bytes.
 
@@ -95,7 +97,7 @@ class PaymentAdmin:
         return await self._db.run(payment_admin.refund, payment_id, _reason(reason), VISITOR.get(), operator.name)
 
     async def close(self, operator: Operator, payment_id: str, reason: str) -> Payment:
-        """Close a payment that needs no more attention. If its money still arrives, it is credited.
+        """Close a payment that no longer needs review. If the money arrives later, it will still be credited.
 
         Raises: InvalidField, PaymentUnknown, NotClosable.
         """
@@ -103,7 +105,7 @@ class PaymentAdmin:
         return await self._db.run(payment_admin.close, payment_id, _reason(reason), VISITOR.get(), operator.name)
 
     async def _check_is_of_campay(self, payment_id: str) -> None:
-        """Raises: PaymentUnknown, PaymentIsTransfer."""
+        """Check that the payment exists and isn't a transfer. Raises: PaymentUnknown, PaymentIsTransfer."""
         if (await self._db.read(payments.known, payment_id)).mode == TRANSFER:
             raise PaymentIsTransfer
 
@@ -111,7 +113,7 @@ class PaymentAdmin:
 def filter_of(
     status: str, user: str, since: str, until: str, *, only_attention: bool = False, id_begins: str = ""
 ) -> Filter:
-    """Check the fields of a request and return them as a filter. Raises: InvalidField."""
+    """Validate a request's fields and return them as a filter. Raises: InvalidField."""
     if len(user) > USER_LETTERS or not user.isprintable():
         raise InvalidField(field="user", reason="must be an account ID or an email address")
     if not ID_BEGINS.fullmatch(id_begins):
@@ -129,7 +131,7 @@ def filter_of(
 
 
 def with_reference(wanted: Filter, typed: str) -> Filter:
-    """Add a reference to a filter. In an SMS, a full stop follows it. Raises: InvalidField."""
+    """Add a reference to a filter, ignoring the full stop that follows it in an SMS. Raises: InvalidField."""
     reference = typed.strip().rstrip(".")
     if typed and not REFERENCE.fullmatch(reference):
         raise InvalidField(field="reference", reason=faults.NotReference())

@@ -1,7 +1,7 @@
-"""Ask Campay about payments and act on its answers. Only this module completes a payment of Campay.
+"""Check payments with Campay and act on the results. Only this module completes Campay payments.
 
-Webhooks, buyers who check a payment, operators and upkeep all use it. They may check the same payment at once: each
-change depends on the payment's current state, so it is made only once.
+It's used by webhooks, customers checking a payment, admins and maintenance. They can safely check the same payment
+concurrently: each change is conditional on the payment's current state, so it's only applied once.
 """
 
 from __future__ import annotations
@@ -43,27 +43,27 @@ log = logging.getLogger(__name__)
 AT_ONCE = 4
 DUE_AT_ONCE = 100
 
-# A buyer who checks again within this time gets the last known state.
+# A customer who checks again within this time gets the last known state.
 FRESH_S = 1.5
 
-# For payments that have ended the time is longer, because they rarely change.
+# Longer for finished payments, because they rarely change.
 FRESH_ENDED_S = 30.0
 
 MAX_CHECKED = 10_000
 DAY = timedelta(days=1)
 
-# Campay may count its days in the time of Cameroon, which is so far ahead of UTC.
+# Cameroon's UTC offset. Campay may use Cameroon time to decide where its days start.
 CAMEROON_OFFSET = timedelta(hours=1)
 
-# An unclear payment is checked every few seconds at first, and each day of Campay's history takes one request. So the
-# eight days around the payment's own are searched only at this interval.
+# An unclear payment is checked every few seconds at first, and each day of Campay's history takes a separate request to
+# search. So the eight days around the payment's date are only searched at this interval.
 WIDE_SEARCH_INTERVAL = timedelta(hours=1)
 
 
 class PaymentReconciler:
-    """Brings payments to the state that Campay reports.
+    """Updates payments to the state that Campay reports.
 
-    `campay`: None without a Campay account; `often_s`: see `wait_us` in `core.payments.payment_states`.
+    `campay` is None if there's no Campay account. For `often_s`, see `wait_us` in `core.payments.payment_states`.
     """
 
     def __init__(
@@ -80,12 +80,12 @@ class PaymentReconciler:
         self._checks: dict[str, asyncio.Task[None]] = {}
         self._webhook_checks: set[asyncio.Task[None]] = set()
         self._checked_at: dict[str, float] = {}
-        # This has the age of each unclear payment at its last wide search.
+        # The age of each unclear payment at the time of its last wide search.
         self._age_at_wide_search: dict[str, timedelta] = {}
 
     @property
     def lease(self) -> str:
-        """Return the name of the lease for `look_due`. Each kind of Campay account (`mode`) has a lease of its own."""
+        """The lease name for `look_due`. Each kind of Campay account (`mode`) has its own lease."""
         return f"payments {self._mode}"
 
     @property
@@ -93,7 +93,7 @@ class PaymentReconciler:
         return self._campay.mode if self._campay else ""
 
     async def refresh(self, payment: Payment) -> None:
-        """Ask Campay about a payment that its buyer checks, unless it was asked just now or can change nothing.
+        """Check a payment with Campay for its customer, unless it was just checked or can't change.
 
         Raises: PaymentsOff, CampayDown.
         """
@@ -105,7 +105,7 @@ class PaymentReconciler:
             await self.look(payment.payment_id)
 
     async def look(self, payment_id: str) -> None:
-        """Ask Campay about a payment. Concurrent calls share one request. Raises: PaymentsOff, CampayDown."""
+        """Check a payment with Campay. Concurrent calls share one request. Raises: PaymentsOff, CampayDown."""
         task = self._checks.get(payment_id)
         if task is None:
             task = asyncio.create_task(self._check(payment_id))
@@ -114,7 +114,7 @@ class PaymentReconciler:
         await shielded(task)
 
     async def look_due(self) -> None:
-        """Ask Campay about every payment that is due. Upkeep calls this every round."""
+        """Check every due payment with Campay. Called on every maintenance run."""
         await self._db.run(payments.give_up_elsewhere, self._mode, DUE_AT_ONCE)
         if self._campay is None:
             return
@@ -133,9 +133,11 @@ class PaymentReconciler:
         await asyncio.gather(*map(look, due))
 
     async def handle_webhook(self, payment_id: str, reference: str) -> None:
-        """React to a webhook that says a payment has changed. Nothing else in the webhook is trusted.
+        """Handle a webhook reporting that a payment has changed. Nothing else in the webhook is trusted.
 
-        Campay is asked in the background, and at the latest in the next round of upkeep. Raises: DatabaseUnavailable.
+        The payment is checked with Campay in the background, or in the next maintenance run at the latest.
+
+        Raises: DatabaseUnavailable.
         """
         payment = await self._db.read(payments.named, payment_id, reference)
         if payment is None or payment.state not in CREDITABLE:
@@ -148,7 +150,7 @@ class PaymentReconciler:
     async def record_webhook(
         self, payment_id: str, reference: str, method: str, field_names: list[str], *, is_refused: bool
     ) -> None:
-        """Record that a webhook call named a payment. An unknown payment is ignored. Raises: DatabaseUnavailable."""
+        """Record a webhook call for a payment, ignoring unknown payments. Raises: DatabaseUnavailable."""
         payment = await self._db.read(payments.named, payment_id, reference)
         if payment is None:
             return
@@ -158,18 +160,22 @@ class PaymentReconciler:
         await self._db.run(webhook_calls.record, call, payment.created_at)
 
     async def reconcile(self, payment_id: str) -> None:
-        """Ask Campay about a payment even if no change is expected. Raises: PaymentUnknown, PaymentsOff, CampayDown."""
+        """Check a payment with Campay even if no change is expected.
+
+        Raises: PaymentUnknown, PaymentsOff, CampayDown.
+        """
         payment = await self._db.read(payments.known, payment_id)
         if payment.state in CREDITABLE and not payment.reference:
-            # Forgetting the last wide search makes this one wide.
+            # Forget the last wide search to force a new one.
             self._age_at_wide_search.pop(payment_id, None)
             await self._search(payment)
         await self.look(payment_id)
 
     async def adopt(self, payment_id: str, reference: str, visitor: Visitor, operator: str) -> None:
-        """Record Campay's reference for a payment that has none, if Campay's record under it matches the payment.
+        """Set the Campay reference on a payment that has none, if Campay's record for it matches the payment.
 
-        `visitor`, `operator`: the caller who gives the reference, and the operator's name.
+        `visitor` is the caller who supplied the reference, and `operator` is the admin's name.
+
         Raises: PaymentsOff, CampayDown, PaymentUnknown, ReferenceKnown, ReferenceTaken, ReferenceWrong.
         """
         payment = await self._db.read(payments.known, payment_id)
@@ -182,7 +188,7 @@ class PaymentReconciler:
         await self._record_reference(payment, record, visitor, operator)
 
     async def close(self) -> None:
-        """Cancel running requests. Their payments are checked again after the next start."""
+        """Cancel in-flight requests. Their payments will be checked again after the next start."""
         for task in [*self._checks.values(), *self._webhook_checks]:
             task.cancel()
         await asyncio.gather(*self._checks.values(), *self._webhook_checks, return_exceptions=True)
@@ -194,15 +200,15 @@ class PaymentReconciler:
             self._age_at_wide_search.clear()
         self._checked_at[payment_id] = clock.monotonic()
         if not task.cancelled():
-            # This marks the error as retrieved, because all callers may have left.
+            # Mark the exception as retrieved, because there may be no callers left to await the task.
             task.exception()
 
     async def _check(self, payment_id: str) -> None:
-        """Bring one payment up to date with Campay's record, or search Campay's history if it has no reference.
+        """Update a payment from Campay's record, or search Campay's history if it has no reference.
 
-        A payment that is still pending has not been sent, so Campay is not asked about it.
+        A payment that's still pending hasn't been sent, so it isn't checked with Campay.
         """
-        # While the drive moves, it is the new server that asks Campay.
+        # During a move to a new server, the new server is responsible for polling Campay.
         if await self._db.look(restore_mode.is_stopped):
             return
         payment = await self._db.read(payments.known, payment_id)
@@ -212,7 +218,7 @@ class PaymentReconciler:
         if payment.state not in CREDITABLE:
             return
         if not payment.reference:
-            # This includes an unclear payment that an operator closed, because its money may still arrive.
+            # This includes unclear payments that an admin has closed, because their money may still arrive.
             await self._search(payment)
             return
         record = await self._api(payment).transaction(payment.reference)
@@ -222,7 +228,7 @@ class PaymentReconciler:
         await self._settle(payment, record)
 
     async def _search(self, payment: Payment) -> None:
-        """Look for the payment in Campay's history, and record its reference if it is there."""
+        """Search Campay's history for the payment, and record its reference if found."""
         begun = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
         reference = await self._api(payment).find(payment.payment_id, begun, begun + CAMEROON_OFFSET)
         if not reference:
@@ -231,15 +237,15 @@ class PaymentReconciler:
             await self._adopt_named(payment, reference)
 
     async def _search_widely_if_due(self, payment: Payment, begun: datetime) -> str | None:
-        """Return the payment's reference from the days around it. Return None if they were searched recently.
+        """Search the surrounding days for the payment's reference. Return None if they were searched recently.
 
-        The range has an extra day on both sides, because Campay may count days in another time zone. It reaches
-        further back in case the clock was ahead when the payment began.
+        The range has an extra day at each end, because Campay may use a different time zone. It also extends further
+        back, in case the clock was ahead when the payment started.
         """
         present = datetime.fromtimestamp(await self._db.read(earliest_now) / 1_000_000, UTC)
         age = present - begun
         last_age = self._age_at_wide_search.get(payment.payment_id)
-        # The age shrinks if a wrong clock is set back, and that calls for a new search too.
+        # The age decreases if a wrong clock is set back, which also calls for a new search.
         if last_age is not None and abs(age - last_age) < WIDE_SEARCH_INTERVAL:
             return None
         span = timedelta(microseconds=GIVE_UP_US) + DAY
@@ -249,9 +255,9 @@ class PaymentReconciler:
         return reference
 
     async def _adopt_named(self, payment: Payment, reference: str) -> None:
-        """Record a reference that Campay's history or a webhook named, if Campay's own record is about this payment.
+        """Record a reference from Campay's history or a webhook, if Campay's own record is for this payment.
 
-        If that record has another amount or currency, the payment is flagged for an operator.
+        If that record has a different amount or currency, the payment is flagged for admin review.
         """
         record = await self._api(payment).transaction(reference)
         if record and record.reference == reference and record.external_reference == payment.payment_id:
@@ -260,9 +266,9 @@ class PaymentReconciler:
     async def _record_reference(
         self, payment: Payment, record: Record, visitor: Visitor | None = None, operator: str = ""
     ) -> None:
-        """Store Campay's reference for a payment, and act on the record. Raises: ReferenceTaken.
+        """Store Campay's reference for a payment and apply the record. Raises: ReferenceTaken.
 
-        `visitor` and `operator` are set if an operator entered the reference by hand.
+        `visitor` and `operator` are set if an admin entered the reference manually.
         """
         taken = await self._db.run(
             payments.collected,
@@ -281,9 +287,9 @@ class PaymentReconciler:
             raise ReferenceTaken(reference=record.reference)
 
     async def _settle(self, payment: Payment, record: Record) -> None:
-        """Credit, fail or keep a payment as Campay's record says, or flag it for an operator.
+        """Apply Campay's record to a payment: credit it, fail it, keep waiting or flag it for admin review.
 
-        A payment without an account was rebuilt from Campay's history after a restore, so its buyer must be found.
+        A payment with no account was rebuilt from Campay's history after a restore, so its customer has to be found.
         """
         verdict, differs = judge(_expected(payment, record.reference), record)
         sms_id = record.operator_reference or payment.operator_reference
@@ -325,7 +331,8 @@ class PaymentReconciler:
     def _api(self, payment: Payment) -> Campay:
         """Return the Campay client for a payment.
 
-        Raises: PaymentsOff; CampayDown if the payment was made with another Campay account, such as the demo account.
+        Raises: PaymentsOff; CampayDown if the payment was made with a different Campay account, such as the demo
+        account.
         """
         if self._campay is None:
             raise PaymentsOff

@@ -50,10 +50,10 @@ REQUEST_ID_BYTES = 200
 
 @dataclass(frozen=True)
 class Shelf:
-    """The offers, and what the caller has bought.
+    """The available offers and the caller's purchases.
 
-    `bought`: how often the caller bought each tier; `under_way`: the ID of the open payment for each tier.
-    `open_gifts` has the same for the caller's gifts.
+    `bought` is the number of times the caller bought each tier. `under_way` is the ID of the open payment for each
+    tier, and `open_gifts` is the same for the caller's gifts.
     """
 
     offers: list[Offer]
@@ -64,7 +64,7 @@ class Shelf:
     used_bytes: int
     sources: list[plans.Source]
     plan: Plan
-    # A renewal repeats this purchase.
+    # The purchase that a renewal would repeat.
     renewal: Payment | None
     last_phone: str
     shortage: Shortage
@@ -72,7 +72,10 @@ class Shelf:
 
 
 class Payments:
-    """Lets users buy storage. `campay`: None without a Campay account. Then only transfers are possible."""
+    """Lets users buy storage.
+
+    `campay` is None if there's no Campay account, in which case only transfers are available.
+    """
 
     def __init__(
         self,
@@ -90,25 +93,25 @@ class Payments:
         self._site = configured(config)
         self._promise = promise
         self._demo_max_xaf = config.campay.demo_max_xaf
-        # This is the mode of the Campay account as in `config.Campay.mode`, or "" without one.
+        # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
         self.mode = campay.mode if campay else ""
         campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
         self.prefixes = campay_provider.prefixes
         self._providers: list[Provider] = [campay_provider, TransferProvider(database)]
 
     async def settings(self) -> SiteSettings:
-        """Return the site's settings in force, among them its country, currency and tiers."""
+        """Return the current site settings, including the country, currency and tiers."""
         return await self._db.read(site.current, self._site)
 
     async def modes(self, settings: SiteSettings) -> list[str]:
-        """Return the modes in which storage can be bought now. Campay's is the first, if it is among them."""
+        """Return the payment modes that are currently available. Campay's comes first, if it's available."""
         if not settings.sells:
             return []
         modes = [await provider.mode(settings) for provider in self._providers]
         return [mode for mode in modes if mode]
 
     async def offers(self) -> list[Offer]:
-        """Return one of each tier, with the amount that the first of the `modes` charges."""
+        """Return a single-unit offer for each tier, with the amount charged in the first of the `modes`."""
         settings = await self.settings()
         if not settings.sells:
             return []
@@ -121,7 +124,7 @@ class Payments:
     async def shelf(self, caller: Caller, waiting_bytes: int = 0) -> Shelf:
         """Return the offers together with the caller's purchases, plan and usage.
 
-        `waiting_bytes` is the size of files that the client has yet to upload. They count towards the shortage.
+        `waiting_bytes` is the size of the files that the client still has to upload, which count towards the shortage.
         """
         bought, under_way, open_gifts = await self._db.read(payment_lists.bought, caller.account_id)
         quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
@@ -150,16 +153,18 @@ class Payments:
         place_id: str = "",
         is_gift: bool = False,
     ) -> tuple[Payment, bool]:
-        """Start a payment. Return the payment, and whether an earlier request with this `request_id` had started it.
+        """Start a payment. Return it, and whether an earlier request with this `request_id` started it.
 
-        `agreed_xaf`: the price that the buyer agreed to, 0 for any. `quantity`: how many of the tier.
-        `currency`: in which the buyer saw the price, see `check_client_currency`, whose errors it raises.
-        `provider`, `phone` and `place_id` say how the buyer pays: see `Choice`. With `is_gift` she buys a voucher.
+        `agreed_xaf` is the price that the customer agreed to, or 0 to accept any. `quantity` is the number of units of
+        the tier. `currency` is the currency in which the customer saw the price (see `check_client_currency`, whose
+        errors are also raised). `provider`, `phone` and `place_id` specify how the customer pays (see `Choice`). With
+        `is_gift`, the customer buys a voucher.
+
         Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, RequestIdReused, TooManyPayments,
-        SoldOut, and what the provider raises.
+        SoldOut, and anything that the provider raises.
         """
         settings = await self.settings()
-        # A retry must find its payment, even if an operator has changed the tier or stopped selling since.
+        # A retry must find its payment, even if an admin has since changed the tier or stopped selling.
         accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
         if not (settings.sells or accepted):
             raise NotSelling
@@ -168,7 +173,7 @@ class Payments:
         if accepted and (accepted.quantity, accepted.is_gift) != (quantity, is_gift):
             raise RequestIdReused
         offer = accepted or replace(await self.offer(tier_id, quantity, mode), is_gift=is_gift)
-        # An operator may have changed the currency since the first check.
+        # An admin may have changed the currency since the first check.
         check_client_currency(currency, offer.currency)
         choice = Choice(caller.account_id, provider, phone, place_id)
         terms = await chosen.terms(choice)
@@ -186,14 +191,14 @@ class Payments:
         )
         rules = [per_hour(f"payments of {caller.account_id}", self._per_hour), *terms.rate_limits]
         payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rules, VISITOR.get())
-        # An existing payment can be pending too, if its caller left or its gateway died before it was started. A
-        # repeated request may name another provider than its first attempt, which must not start that payment.
+        # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
+        # A retry may specify a different provider from the first attempt, and that provider must not start the payment.
         if payment.state == State.PENDING and payment.provider in chosen.methods:
             await chosen.start(payment, choice)
         return await self._db.read(payments.known, payment.payment_id), not is_new
 
     async def check(self, caller: Caller, payment_id: str) -> tuple[Payment, int]:
-        """Return a payment and the buyer's quota. Its provider first brings it up to date.
+        """Refresh a payment through its provider, and return it with the customer's quota.
 
         Raises: PaymentUnknown.
         """
@@ -205,9 +210,11 @@ class Payments:
         return payment, await self._db.read(payments.quota_of, caller.account_id)
 
     async def history(self, caller: Caller, limit: int, page_token: str) -> tuple[list[Payment], str]:
-        """Return a page of the caller's payments, newest first, and the next page's token ("" after the last).
+        """Return a page of the caller's payments, newest first, and the next page's token ("" at the end).
 
-        `limit`: 0 for all payments in one page. Raises: InvalidField, ListTooLong.
+        A `limit` of 0 returns all payments in a single page.
+
+        Raises: InvalidField, ListTooLong.
         """
         after = read_token(page_token, int, str)
         if not 0 <= limit <= MAX_PAGE_SIZE:
@@ -219,11 +226,11 @@ class Payments:
         return found, write_token(*last) if last else ""
 
     async def joined_requests(self, caller: Caller) -> dict[str, list[str]]:
-        """Return by payment the IDs of the requests that got it although another request had started it."""
+        """Map each payment to the IDs of the requests that were given it after another request started it."""
         return await self._db.read(payment_lists.joined_requests, caller.account_id)
 
     async def cancel(self, caller: Caller, payment_id: str) -> Payment:
-        """Cancel a payment that has not ended. Raises: PaymentUnknown, PaymentEnded."""
+        """Cancel a payment that hasn't finished. Raises: PaymentUnknown, PaymentEnded."""
         return await self._db.run(payments.cancel, caller, payment_id, VISITOR.get())
 
     async def close(self) -> None:
@@ -231,7 +238,7 @@ class Payments:
             await provider.close()
 
     async def _provider_for(self, method: str, settings: SiteSettings) -> tuple[Provider, str]:
-        """Return the provider of a method, and its mode. Raises: PaymentsOff, InvalidField."""
+        """Return the provider for a payment method, and its mode. Raises: PaymentsOff, InvalidField."""
         usable_methods: list[str] = []
         for provider in self._providers:
             mode = await provider.mode(settings)
@@ -244,7 +251,7 @@ class Payments:
         raise InvalidField(field="provider", reason=f"must be {' or '.join(usable_methods)}")
 
     async def offer(self, tier_id: str, quantity: int = 1, mode: str = "") -> Offer:
-        """Return the offer for this many of a tier, with the amount that `mode` charges.
+        """Return the offer for `quantity` units of a tier, with the amount charged in `mode`.
 
         Raises: NotSelling, TierUnknown, InvalidField.
         """

@@ -1,4 +1,4 @@
-"""After a restore, check payments that may have changed at Campay, and rebuild those that the backup lacks."""
+"""After a restore, check payments that may have changed at Campay, and rebuild any missing from the backup."""
 
 from __future__ import annotations
 
@@ -23,19 +23,20 @@ log = logging.getLogger(__name__)
 
 AT_ONCE = 4
 
-# The comparison is repeated after this time, because Campay's history may list a payment only once it has ended.
+# How often to repeat the comparison. Campay's history may not list a payment until it has finished.
 AGAIN_S = 600.0
 
 DAY = timedelta(days=1)
 
-# Campay gives this status to a transaction that moved no money.
+# Campay's status for a transaction that moved no money.
 NO_MONEY = "FAILED"
 
 
 class RestoredPayments:
-    """Compares payments with Campay after a restore. `campay`: None without a Campay account.
+    """Compares payments with Campay's records after a restore.
 
-    `replay` takes over the payments that the nodes know, and returns False if that is not done yet.
+    `campay` is None if there's no Campay account. `replay` imports the payments saved on the nodes, and returns False
+    until that has finished.
     """
 
     def __init__(
@@ -57,7 +58,7 @@ class RestoredPayments:
         return f"{self._reconciler.lease}, after a restore"
 
     async def catch_up(self) -> None:
-        """Check all payments once after each restore. Upkeep calls this every round, which retries what failed."""
+        """Check all payments once after each restore. Called on every maintenance run, which retries failures."""
         if not await self._replay() or self._campay is None:
             return
         due = await self._db.read(restore_mode.payments_to_read, self._campay.mode)
@@ -88,7 +89,7 @@ class RestoredPayments:
     async def _compare(self, campay: Campay) -> None:
         """Compare the payments in Campay's history since the backup with those in this database.
 
-        The range has an extra day on both sides, because Campay may count days in another time zone.
+        The range has an extra day at each end, because Campay may use a different time zone.
         """
         state = await self._db.read(restore_mode.state)
         since = datetime.fromtimestamp((state.backup_made_at or 0) / 1_000_000, UTC)
@@ -97,5 +98,5 @@ class RestoredPayments:
         rebuilt = await self._db.run(restore_mode.note_compared, ours, campay.mode)
         self._again_at_s = clock.monotonic() + AGAIN_S
         limit = asyncio.Semaphore(AT_ONCE)
-        # If a check fails, upkeep repeats it.
+        # Maintenance retries any checks that fail.
         await asyncio.gather(*(self._check_one(one, limit) for one in rebuilt))

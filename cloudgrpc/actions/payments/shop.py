@@ -1,4 +1,4 @@
-"""Run the shop: let plans end, count down to deletions, sell vouchers, and report."""
+"""Run the shop: expire plans, advance deletion countdowns, sell vouchers and produce reports."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 PLANS_AT_ONCE = 200
 
-# Countdowns read all accounts, so they run only once in this many rounds.
+# Countdowns scan every account, so they only advance once in this number of maintenance runs.
 COUNTDOWN_ROUNDS = 120
 
 MAX_VOUCHERS = 500
@@ -45,7 +45,7 @@ GUESSES_PER_HOUR = 10
 
 
 class Shop:
-    """`save` brings the changes of vouchers onto the nodes."""
+    """Handles plans, countdowns, vouchers and reports. `save` saves voucher changes to the nodes."""
 
     def __init__(
         self,
@@ -65,9 +65,9 @@ class Shop:
         self._next_countdown_s = 0.0
 
     async def round(self) -> None:
-        """Update the quotas of plans that are due, and advance the countdowns of over-quota and idle accounts.
+        """Update quotas for plans that are due, and advance the countdowns for over-quota and idle accounts.
 
-        A countdown warns the owner several times, and then deletes data.
+        A countdown warns the owner several times and then deletes data.
         """
         for account_id in await self._db.read(plans.due, PLANS_AT_ONCE):
             await self._db.run(plans.settle, account_id)
@@ -79,15 +79,15 @@ class Shop:
                     pass
 
     def _countdown_days(self) -> dict[str, float]:
-        """Return by kind how long the condition of a countdown must last, or 0 for never.
+        """Map each kind of countdown to how long its condition must last, or to 0 if it's disabled.
 
-        Nobody can renew on a drive that sells nothing, so such a drive never deletes the files above a quota.
+        No one can renew on a server that isn't selling storage, so such a server never deletes over-quota files.
         """
         excess_days = self._settings.remove_excess_days if site.current(self._site).sells else 0
         return {OVER_QUOTA: excess_days, IDLE: self._settings.expire_idle_days}
 
     def _advance_countdown(self, account_id: str, kind: str) -> bool:
-        # A change of the site takes this lock too, so nothing is deleted after the operator has stopped selling.
+        # Changing the site settings also takes this lock, so nothing is deleted after the admin has stopped selling.
         overcommit.lock_quotas()
         return countdowns.advance(account_id, kind, self._countdown_days()[kind], self._promise.new_account_bytes)
 
@@ -95,7 +95,7 @@ class Shop:
         return await self._db.read(vouchers.is_any_unused)
 
     async def redeem(self, caller: Caller, code: str) -> Payment:
-        """Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
+        """Redeem a voucher code. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
         async with self._guess(caller):
             digest = voucher_codes.digest(code)
             seller = await self._payments.seller()
@@ -104,18 +104,18 @@ class Shop:
         return payment
 
     async def preview(self, caller: Caller, code: str) -> vouchers.Preview:
-        """Raises: VoucherUnknown, VoucherUsed, TooManyTries."""
+        """Preview the effect of redeeming a code. Raises: VoucherUnknown, VoucherUsed, TooManyTries."""
         async with self._guess(caller):
             return await self._db.read(vouchers.preview, caller, voucher_codes.digest(code))
 
     @asynccontextmanager
     async def _guess(self, caller: Caller) -> AsyncIterator[None]:
-        """Count the use of a code as a wrong guess, unless it succeeds."""
+        """Count an attempt to use a code as a wrong guess, unless it succeeds."""
         rules = [
             per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
             *wrong_guesses("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
         ]
-        # The guess is counted before it is tried, so that simultaneous guesses count, too.
+        # Count the guess before trying it, so that concurrent guesses count too.
         if wait := await self._db.run(rate_limits.take, rules):
             raise TooManyTries(seconds=in_seconds(wait))
         yield
@@ -124,7 +124,7 @@ class Shop:
     async def make_vouchers(
         self, operator: Operator, tier_id: str, count: int, note: str, *, is_gift: bool
     ) -> list[tuple[Voucher, str]]:
-        """Return new vouchers with their codes, which are stored nowhere.
+        """Create vouchers and return them with their codes, which are never stored.
 
         Raises: NotSelling, TierUnknown, InvalidField.
         """
@@ -144,7 +144,7 @@ class Shop:
         return found, write_token(found[-1].created_at, found[-1].digest) if len(found) == PAGE else ""
 
     async def revoke_voucher(self, operator: Operator, voucher_id: str) -> None:
-        """Raises: VoucherUnknown, VoucherUsed."""
+        """Revoke an unused voucher. Raises: VoucherUnknown, VoucherUsed."""
         if not re.fullmatch(f"[0-9a-f]{{{voucher_codes.ID_LENGTH}}}", voucher_id):
             raise VoucherUnknown
         await self._db.run(vouchers.revoke, voucher_id, operator.name)

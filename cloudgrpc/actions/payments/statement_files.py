@@ -1,4 +1,4 @@
-"""Turn an uploaded statement into text. Workbooks and PDFs are opened only in the confined decoder."""
+"""Convert an uploaded statement to text. Spreadsheets and PDFs are only opened in the sandboxed decoder."""
 
 from __future__ import annotations
 
@@ -12,18 +12,19 @@ from cloudgrpc.text import text_files
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-# This is some 5,000 rows. In base64 it still fits into one call of the console, which repeats the limit.
+# About 5,000 rows. This still fits in one admin console request when base64-encoded. The console has its own copy of
+# this limit.
 MAX_BYTES = 700 << 10
 
-# The work grows with the rows, of which this many bytes could hold 175,000 tiny ones.
+# Processing time grows with the number of rows, and `MAX_BYTES` alone would allow 175,000 tiny ones.
 MAX_LINES = 15_000
 
-# Workbooks of Excel and LibreOffice, older workbooks of Excel, and PDF files begin with these bytes.
+# The magic bytes of Excel and LibreOffice workbooks, older Excel workbooks, and PDF files.
 DOCUMENT_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0", PDF_SIGNATURE)
 
 
 async def text_of(content: bytes, password: str = "") -> str:
-    """Return the text of a statement. `password` opens a PDF, and is neither stored nor logged.
+    """Return a statement's text. `password` unlocks a PDF, and is never stored or logged.
 
     Raises: StatementTooLong, StatementNotText, StatementLocked, DecoderUnavailable.
     """
@@ -46,7 +47,7 @@ async def _extract(content: bytes, password: str) -> str:
     async def pieces() -> AsyncIterator[bytes]:
         yield content
 
-    # Statements are rare, so no worker is kept for the next one.
+    # Statements are rare, so don't keep a worker running for the next one.
     decoder = Decoder()
     try:
         document = await decoder.extract(Extraction(len(content), MAX_BYTES, password.strip()), pieces())

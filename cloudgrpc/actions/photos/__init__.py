@@ -1,1 +1,1 @@
-"""What the gateway does with pictures and videos."""
+"""Gateway operations on photos and videos."""

@@ -1,4 +1,4 @@
-"""Hide photos from the timeline, list the hidden ones, and apply the marks of an import."""
+"""Hide photos from the timeline, list hidden photos, and apply imported marks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.photos.hiding import HiddenPage
     from cloudgrpc.meta.photos.imported_marks import AppliedMarks, ImportedMarks
 
-# One call changes at most this many entries, which bounds how long it locks the drive.
+# The maximum number of entries changed per request, which limits how long the drive stays locked.
 MAX_CHANGED = 100
 MAX_PAGE_SIZE = 200
 
@@ -29,7 +29,7 @@ class Hiding:
     async def mark(
         self, person: Person, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool
     ) -> list[str]:
-        """Do as `hiding.mark`."""
+        """Hide or show entries. See `hiding.mark`."""
         _check_count(entry_ids, "file_ids")
         return await self._db.run(hiding.mark, person, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice)
 
@@ -37,7 +37,7 @@ class Hiding:
         await self._db.run(hiding.choose_for_screenshots, person, is_hidden=is_hidden)
 
     async def page(self, person: Person, page_size: int, page_token: str) -> tuple[HiddenPage, str]:
-        """Return a page of what is hidden, and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of hidden items and the next page token ("" on the last page). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         page = await self._db.read(hiding.page, person, place_of(page_token), limit)
         return page, token_of(page.last)

@@ -1,6 +1,7 @@
-"""Convert HEIC photos to JPEG for visitors whose browsers cannot show HEIC.
+"""Convert HEIC photos to JPEG for visitors whose browsers can't display HEIC.
 
-The results form a small cache on the gateway's disk, so that further visitors and resumed downloads get the same bytes.
+The results are kept in a small cache on the gateway's disk, so that other visitors and resumed downloads get the same
+bytes.
 """
 
 from __future__ import annotations
@@ -34,13 +35,13 @@ HEIC_ENDINGS = (".heic", ".heif", ".hif")
 MAX_HEIC_BYTES = 64 << 20
 MAX_JPEG_BYTES = 16 << 20
 
-# A JPEG leaves the cache after this time, or when this many newer ones have been made.
+# A JPEG is evicted after this time, or once this many newer JPEGs have been cached.
 CACHED_S = 600.0
 MAX_CACHED = 100
 
 
 class Jpeg:
-    """A converted photo in an encrypted temporary file, which is deleted with the last reference to this object."""
+    """A converted photo in an encrypted temporary file, which is deleted when this object is garbage collected."""
 
     def __init__(self, folder: Path) -> None:
         stack = contextlib.ExitStack()
@@ -49,7 +50,7 @@ class Jpeg:
         weakref.finalize(self, stack.close)
 
     async def append(self, piece: bytes) -> None:
-        """Add the next bytes from the decoder. Raises: DecoderUnavailable."""
+        """Append the decoder's next output bytes. Raises: DecoderUnavailable."""
         self.digest.update(piece)
         try:
             await self.spool.write(piece)
@@ -62,7 +63,7 @@ class Jpegs:
         self._downloads = downloads
         self._scheduler = scheduler
         self._folder = folder
-        # The keys are the IDs of versions, the oldest first.
+        # Keyed by version ID, oldest first.
         self._cache: dict[str, Jpeg] = {}
 
     def is_offered(self, file: File) -> bool:
@@ -72,9 +73,9 @@ class Jpegs:
         return is_heic and is_decodable and self._scheduler.is_enabled
 
     async def of(self, file: File) -> Jpeg:
-        """Return the JPEG of a photo whose access the caller has checked.
+        """Return a JPEG version of a photo. The caller must have checked access.
 
-        Raises: Missing if it has none, and the errors of nodes and decoder.
+        Raises: Missing if there's no JPEG version, and any node or decoder error.
         """
         jpeg = None
         if self.is_offered(file):
@@ -87,7 +88,7 @@ class Jpegs:
 
     async def _convert(self, file: File, decoder: Decoder) -> Jpeg | None:
         """Convert a photo and cache the result. Return None if it cannot be decoded."""
-        # Another request may have converted it while this one waited for a decoder.
+        # Another request may have converted the photo while this one was waiting for a decoder.
         if file.version_id in self._cache:
             return self._cache[file.version_id]
         jpeg = Jpeg(self._folder)
@@ -96,7 +97,8 @@ class Jpegs:
             is_converted = await decoder.convert(request, content, jpeg.append)
         if not is_converted:
             return None
-        # A short spool creates its file at the first read. That must happen here, and not in several threads at once.
+        # A small spool only creates its file on the first read. Trigger that here so it can't happen in several threads
+        # concurrently.
         jpeg.spool.read_at(0, 0)
         self._add_to_cache(file.version_id, jpeg)
         return jpeg

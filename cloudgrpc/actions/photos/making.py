@@ -1,4 +1,4 @@
-"""Make the previews of one version: read it, have it decoded, and store the pictures."""
+"""Generate the previews for one version: read it, decode it and store the resulting images."""
 
 from __future__ import annotations
 
@@ -52,9 +52,11 @@ class Making:
         self.grace_us = int(grace_s * 1_000_000)
 
     async def attempt(self, version_id: str, decoder: Decoder, *, is_urgent: bool = False) -> int:
-        """Try once, if the version's job can be taken. Return the number of bytes that were read.
+        """Make one attempt if the version's job can be claimed, and return the number of bytes read.
 
-        An urgent attempt is for somebody who is waiting. Raises: the error of nodes, database or decoder.
+        An urgent attempt is one that a user is waiting for.
+
+        Raises: any node, database or decoder error.
         """
         claimed = await self._db.run(backlog.claim, version_id, is_urgent=is_urgent)
         if claimed is None:
@@ -62,13 +64,14 @@ class Making:
         parts = media.parts(claimed.kind, claimed.size_bytes)
         request = Request(claimed.size_bytes, parts, *media.budgets(claimed.size_bytes), is_wary=claimed.is_wary)
         check = functools.partial(self.check_nodes, claimed, parts, request.preview_bytes)
-        # Urgent attempts ignore the backoff, so a few looks at a gallery would otherwise give an unreadable photo up.
+        # Urgent attempts skip the backoff. If their faults counted, viewing a gallery a few times would make us give up
+        # on an unreadable photo.
         async with self._jobs.running(claimed.attempt, check=check, counts_faults=not is_urgent):
             await self._make(claimed, request, decoder)
         return sum(length for _, length in parts)
 
     async def check_nodes(self, claimed: Claimed, parts: list[tuple[int, int]], result_bytes: int) -> None:
-        """Check that nodes can deliver these parts of a version, and can take the result.
+        """Check that the nodes can serve these parts of a version and store the result.
 
         Raises: CopiesUnreachable, DataLost, NodesTooFew, PoolFull.
         """
@@ -77,7 +80,7 @@ class Making:
         await self._nodes.place(result_bytes)
 
     async def _make(self, claimed: Claimed, request: Request, decoder: Decoder) -> None:
-        """Decode a version, and record the outcome: its pictures, why it has none, or that the decoder crashed."""
+        """Decode a version and record the outcome: its images, the reason it has none, or a decoder crash."""
         version_id = claimed.version_id
         seal = (await self._db.look(checksums.content, version_id)).seal
         async with contextlib.aclosing(self.content(claimed, seal, request.parts)) as content:
@@ -91,7 +94,7 @@ class Making:
                 version_id,
                 result.problem or f"no decoder installed for {result.needs}",
             )
-            # A format that has its program would be resumed for ever.
+            # Only report a decoder as missing if it isn't installed, or the version would be requeued forever.
             is_missing = result.needs in programs.NEEDED and not programs.find(result.needs)
             await self._db.run(backlog.finish_undecoded, claimed, _facts(result), result.needs if is_missing else "")
         else:
@@ -100,11 +103,11 @@ class Making:
     async def content(
         self, claimed: Claimed, seal: Seal | None, parts: list[tuple[int, int]]
     ) -> AsyncGenerator[memoryview]:
-        """Yield the parts of a version, each given by offset and length."""
+        """Yield the content of a version's `parts`, each given as (offset, length)."""
         page = functools.partial(chunk_lists.pieces, claimed.version_id, seal=seal)
 
         def priority(piece: Piece) -> Priority | None:
-            """A player needs a video's beginning and its index, which may be at the end."""
+            """Prioritise what a player needs: the start of a video, and its index, which may be at the end."""
             is_start = not 0 < piece.position < chunk_count(claimed.size_bytes) - 2
             return Priority.VIDEO_START if claimed.kind == "video" and is_start else None
 
@@ -116,9 +119,9 @@ class Making:
                         yield piece
 
     async def store(self, seal: Seal | None, made: dict[int, bytes], cached: dict[int, Priority]) -> list[Picture]:
-        """Store each picture as a chunk on the nodes, and those named in `cached` also in the cache.
+        """Store each image as a chunk on the nodes, and also cache the images listed in `cached`.
 
-        The keys of `made` and `cached` are the positions of the chunks, which tell a version's pictures apart.
+        `made` and `cached` are keyed by chunk position, which distinguishes a version's images.
         """
         chunks = {
             position: build_chunk(seal, secrets.token_hex(16), position, [data]) for position, data in made.items()
@@ -126,7 +129,7 @@ class Making:
         planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
         await self._db.run(functools.partial(backlog.plan, is_sealed=seal is not None), planned)
 
-        # Small chunks that leave for the same node at the same time share one call.
+        # Small chunks sent to the same node at the same time share one request.
         placing = await self._storing.place_together(sum(length for _, length in planned))
         copies = await asyncio.gather(*(self._storing.store(chunk, placing) for chunk in chunks.values()))
         pictures = []
@@ -134,7 +137,7 @@ class Making:
             pictures.append(
                 Picture(position, len(made[position]), Sealed(chunk.chunk_id, chunk.checksum, stored.node_ids))
             )
-            # The cache takes only encrypted chunks, because it relies on decryption to detect damage.
+            # The cache only accepts encrypted chunks, because it relies on decryption to detect corruption.
             if seal and position in cached:
                 self._cache.put(chunk, cached[position])
         return pictures

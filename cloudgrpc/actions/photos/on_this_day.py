@@ -1,4 +1,4 @@
-"""Show a person their photos from this day in earlier years, and let them hide days or switch that off."""
+"""Show users their photos from this day in previous years, and let them hide days or turn the feature off."""
 
 from __future__ import annotations
 
@@ -16,20 +16,23 @@ if TYPE_CHECKING:
 
 
 class OnThisDay:
-    """Days are written as "2024-03-15"."""
+    """The "On this day" feature. Dates use the format "2024-03-15"."""
 
     def __init__(self, database: Database) -> None:
         self._db = database
 
     async def earlier_days(self, person: Person, today: str) -> list[EarlierDay]:
-        """Return the earlier days with their photos. `today` is the date where the person is. Raises: InvalidField."""
+        """Return this day in previous years, with photos. `today` is the user's local date. Raises: InvalidField."""
         return await self._db.read(on_this_day.earlier_days, person, _day_of(today, "today"))
 
     async def choices(self, person: Person) -> Choices:
         return await self._db.read(on_this_day.choices, person.account_id)
 
     async def choose(self, person: Person, *, is_enabled: bool | None, hide_day: str, show_day: str) -> Choices:
-        """Change the choices, and return them. None and "" change nothing. Raises: InvalidField, TooManyHiddenDays."""
+        """Update the preferences and return them. None and "" leave a value unchanged.
+
+        Raises: InvalidField, TooManyHiddenDays.
+        """
         change = ChoicesChange(
             is_enabled=is_enabled,
             day_to_hide=_day_of(hide_day, "hide_day") if hide_day else None,

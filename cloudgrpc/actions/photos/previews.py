@@ -1,4 +1,4 @@
-"""Hand out the thumbnails and previews of pictures, videos and PDFs. All are JPEG, upright and without metadata."""
+"""Serve thumbnails and previews of photos, videos and PDFs. All are upright JPEGs with no metadata."""
 
 from __future__ import annotations
 
@@ -31,43 +31,46 @@ if TYPE_CHECKING:
     IsKnown = Callable[[str], bool]
     Reading = Callable[[], Awaitable["Picture"]]
 
-# A thumbnail that a client sends may have this size.
+# The maximum size of a thumbnail uploaded by a client.
 MAX_SENT_BYTES = 32 << 10
 
-# A request waits at most this long, because proxies give up after 30 s.
+# The maximum time that a request waits, because proxies time out after 30 s.
 PATIENCE_S = 25.0
 
 LOOK_S = 0.05
 
-# A shrunk preview gets one byte for this many pixels of the square around it, which is 40 kB for a side of 800.
+# The size budget for a downscaled preview, in pixels of its bounding square per byte. This gives 40 kB for an 800-pixel
+# side.
 PIXELS_PER_BYTE = 16
 
 
 @dataclass(frozen=True)
 class Picture:
     file: File
-    # The content is empty if the caller already has it.
+    # Empty if the caller already has the content.
     content: bytes
-    # The tag is "" for a client's thumbnail, which the gateway's own will replace.
+    # "" for a thumbnail uploaded by a client, which the gateway will replace with its own.
     tag: str = ""
 
 
 class Previews:
-    """A thumbnail is a square of up to 256 pixels from the middle. A preview is the whole, in up to 1.5 megapixels."""
+    """Serves thumbnails (a centred square of up to 256 pixels) and previews (the full image, up to 1.5 megapixels)."""
 
     def __init__(self, database: Database, downloads: Downloads, scheduler: Scheduler) -> None:
         self._db = database
         self._downloads = downloads
         self._scheduler = scheduler
-        # The search for lost pictures continues after this chunk.
+        # The chunk ID after which the scan for lost images continues.
         self._examined_id = ""
 
     async def read(
         self, person: Person, file_id: str, version: int, size: Size, is_known: IsKnown = lambda _: False
     ) -> Picture:
-        """Do as `of` for a version, also in the person's trash; 0 is the newest.
+        """Look up a file version, including in the user's trash, and return its image as `of` does.
 
-        Raises: also VersionUnknown, and as `Gate.admit`.
+        Version 0 is the latest.
+
+        Raises: VersionUnknown, and the errors of `of` and `Gate.admit`.
         """
         (reading,) = await self.read_each(person, [RequestedVersion(file_id, version)], size, is_known)
         return await reading()
@@ -75,9 +78,9 @@ class Previews:
     async def read_each(
         self, person: Person, wanted: Sequence[RequestedVersion], size: Size, is_known: IsKnown = lambda _: False
     ) -> list[Reading]:
-        """Look all these versions up at once, and return for each a function that does the rest of `read`.
+        """Look up these versions in one batch, and return a function for each that does the rest of `read`.
 
-        The functions may run at the same time. Each raises only the errors of its own picture.
+        The functions can run concurrently. Each one only raises errors for its own image.
         """
 
         async def finish(outcome: tuple[File, Found] | CloudError) -> Picture:
@@ -93,10 +96,12 @@ class Previews:
         return [partial(finish, outcome) for outcome in outcomes]
 
     async def of(self, file: File, size: Size, is_known: IsKnown, first: Found | None = None) -> Picture:
-        """Return a picture of a file whose access the caller has checked. One that is waiting is made now.
+        """Return a file's thumbnail or preview, generating it now if it's still queued.
 
-        `is_known(tag)`: whether the caller can do without the content.
-        Raises: Missing if the file has none, PreviewPending, and why one cannot be read or made now.
+        The caller must have checked access. `is_known(tag)` returns whether the content can be left out.
+
+        Raises: Missing if the file has no such image, PreviewPending, and any error that prevents reading or generating
+        it now.
         """
         try:
             async with asyncio.timeout(PATIENCE_S):
@@ -107,7 +112,7 @@ class Previews:
                         return picture
                     if not (self._scheduler.is_enabled and (found.is_waiting or found.picture)):
                         break
-                    # The picture is being made by the backlog, or by another gateway.
+                    # A background worker or another gateway is generating the image.
                     await asyncio.sleep(min(tries * LOOK_S, 1))
                     await self._scheduler.make_now(file.owner_id, file.version_id)
         except TimeoutError:
@@ -115,7 +120,7 @@ class Previews:
         raise Missing(what=f"A {size} of {file.name}")
 
     async def shrunk(self, account_id: str, preview: Picture, side: int) -> Picture:
-        """Return a preview whose longer side has at most this many pixels, or as it is if no decoder can do that."""
+        """Downscale a preview to at most `side` pixels per side, or return it unchanged if no decoder can."""
         length = len(preview.content)
         result = None
         request = Request(length, [(0, length)], THUMBNAIL_BYTES, side * side // PIXELS_PER_BYTE, side)
@@ -129,19 +134,19 @@ class Previews:
         return replace(preview, content=result.preview) if result and result.preview else preview
 
     async def replace_lost(self) -> None:
-        """Examine the next stored pictures, and have those made again that have no good copy."""
+        """Check the next page of stored images, and requeue any that have no good copy."""
         lost, self._examined_id = await self._db.read(previews.lost, self._examined_id)
         for version_id in lost:
             await self._db.run(previews.discard, version_id)
 
     async def store_thumbnail(self, person: Person, file_id: str, version: int, picture: bytes) -> None:
-        """Store a client's thumbnail of a version; 0 is the newest. Raises: see `thumbnails.store`."""
+        """Store a client's thumbnail for a version (0 is the latest). Raises: see `thumbnails.store`."""
         if not picture.startswith(SIGNATURE):
             raise InvalidField(field="body", reason="must be a JPEG image")
         await self._db.run(thumbnails.store, person, file_id, version, picture)
 
     async def _fetch(self, file: File, size: Size, stored: Piece | bytes, is_known: IsKnown) -> Picture | None:
-        """Return the picture, or None if it is lost and now waits to be made again."""
+        """Return the image, or None if it was lost and has been queued for regeneration."""
         if isinstance(stored, bytes):
             return Picture(file, stored)
         if is_known(stored.checksum):

@@ -1,6 +1,6 @@
-"""Decide whose previews are made next. Every gateway takes part.
+"""Decide which account's previews to generate next. Every gateway takes part.
 
-What somebody asks for has its own decoders, so it never waits behind the backlog. In both, accounts take turns.
+On-demand requests have their own decoders, so they never wait behind the backlog. Accounts take turns in both queues.
 """
 
 from __future__ import annotations
@@ -35,24 +35,24 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 T = TypeVar("T")
 
-# Two looks at an empty backlog are this far apart.
+# The polling interval while the backlog is empty.
 LOOK_S = 2.0
 
-# Two looks for newly installed programs are this far apart.
+# The interval between checks for newly installed decoders.
 PROGRAMS_S = 30.0
 
-# An account whose turn takes longer than this skips later turns, so that slow files earn it no larger share.
+# An account that overruns this time slice skips later turns, so slow files don't give it a larger share.
 TURN_S = 1.0
 
-# One account may ask for this many previews at once, so that fetching and decoding overlap.
+# The number of concurrent on-demand previews per account, which lets fetching and decoding overlap.
 ASKED_OF_ONE = 2
 
-# With one more decoder than that, the slow files of one account leave one to the others.
+# One extra decoder, so that a single account's slow files always leave a decoder for other accounts.
 ASKED_AT_ONCE = ASKED_OF_ONE + 1
 
 
 class Scheduler:
-    """`throttle`: paces the reading for the backlog."""
+    """Schedules preview generation. `throttle` limits the read rate for the backlog."""
 
     def __init__(
         self,
@@ -75,23 +75,25 @@ class Scheduler:
         self._free = list(self._on_request)
         self.turns = Turns(ASKED_AT_ONCE, ASKED_OF_ONE)
         self._asked: set[asyncio.Task[Any]] = set()
-        # This account had the last turn.
+        # The account that had the last turn.
         self._account_id = ""
-        # This holds the time that each account has taken beyond its turns.
+        # The time by which each account has overrun its turns.
         self._owed_s: defaultdict[str, float] = defaultdict(float)
         self._last_failure = ""
         self.is_enabled = settings.enabled
 
     async def make_now(self, account_id: str, version_id: str) -> None:
-        """Try once to make a version's previews. If the caller leaves, only an attempt that has begun goes on.
+        """Make one attempt to generate a version's previews.
 
-        Raises: DriveRestored, and as `Making.attempt`.
+        If the caller is cancelled, the attempt only continues if it has already started.
+
+        Raises: DriveRestored, and the errors of `Making.attempt`.
         """
         await self._restore_mode.check()
         await self.with_decoder(account_id, partial(self._making.attempt, version_id, is_urgent=True))
 
     async def with_decoder(self, account_id: str, work: Callable[[Decoder], Coroutine[Any, Any, T]]) -> T:
-        """Return the result of work that somebody waits for, in the account's turn."""
+        """Wait for the account's turn, run `work` with an on-demand decoder, and return its result."""
         turn = await self.turns.take(account=account_id)
         decoder = self._free.pop()
         task = asyncio.create_task(work(decoder))
@@ -106,22 +108,22 @@ class Scheduler:
         return await shielded(task)
 
     def workers(self) -> list[Step]:
-        """Return for each background decoder a step that works on the backlog."""
+        """Return one step per background decoder, each of which works through the backlog."""
         return [partial(self._work, decoder) for decoder in self._background]
 
     async def resume_supported(self) -> None:
-        """Queue the files for which a program was installed or changed."""
+        """Requeue files whose decoder has been installed or changed."""
         await self.note_decoders()
         for needs in await self._db.read(backlog.unsupported, programs.formats() if self.is_enabled else []):
             count = await self._db.run(backlog.resume, needs)
             log.info("a decoder for %s is now installed; generating previews for %d files", needs, count)
 
     async def retry(self) -> int:
-        """Queue the previews that have failed and the copies of videos that were given up. Return their number."""
+        """Requeue failed previews and video copies that were given up, and return how many there are."""
         return await self._db.run(backlog.retry)
 
     async def note_decoders(self) -> None:
-        """Do as `retry` if a decoder has changed."""
+        """Requeue failed jobs, as `retry` does, if a decoder has changed."""
         if not self.is_enabled:
             return
         fingerprint = programs.fingerprint()
@@ -137,12 +139,12 @@ class Scheduler:
         await asyncio.gather(*(decoder.close() for decoder in (*self._background, *self._on_request)))
 
     async def _work(self, decoder: Decoder) -> bool:
-        """Read some side files and make some previews. Return False if there were none."""
+        """Read some sidecar files and generate some previews. Return False if there were none."""
         try:
             has_read = await self._side_files.read_some()
             has_made = await self._take_turn(decoder)
         except CloudError as error:
-            # A failure is logged once, because it would be the same for each of thousands of files.
+            # Log a failure only once, because thousands of files would fail the same way.
             if error.code != self._last_failure:
                 log.warning("preview generation postponed: %s", error.code)
             self._last_failure = error.code
@@ -150,17 +152,18 @@ class Scheduler:
         return has_read or has_made
 
     async def _take_turn(self, decoder: Decoder) -> bool:
-        """Work for the next account for about TURN_S. Return False if there is nothing to do."""
+        """Process the next account's jobs for about TURN_S. Return False if there's nothing to do."""
         due = await self._db.read(queue.next_due, PREVIEW, self._account_id)
         if due is None or await self._restore_mode.is_paused():
             self._owed_s.clear()
             return False
         account_id = due.account_id
         self._account_id = account_id
-        # A turn that ends early with an error earns no credit, or a night without nodes would earn hours.
+        # Don't carry over credit from a turn cut short by an error, or an overnight node outage would earn the account
+        # hours of extra time.
         self._owed_s[account_id] = max(self._owed_s[account_id], 0) - TURN_S
         while self._owed_s[account_id] < 0:
-            # The turn begins with the job that was found above.
+            # Start the turn with the job found above.
             due = due or await self._db.read(queue.next_due_of, PREVIEW, account_id)
             if due is None:
                 self._owed_s[account_id] = 0

@@ -1,4 +1,4 @@
-"""Read the side files of Google Takeout as background jobs, because they say when their photos were taken."""
+"""Read Google Takeout sidecar files in background jobs to find out when their photos were taken."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The same worker makes previews, and gets back to them after this many side files.
+# The number of sidecar files that a worker reads before it goes back to generating previews.
 FILES_AT_ONCE = 50
 
 
@@ -36,8 +36,9 @@ class SideFiles:
         self._last_account_id = ""
 
     async def read_some(self) -> bool:
-        """Read some side files that are due, one account after another. Return whether any was read."""
-        # The worker asks before each account's previews, and most drives have no side file at all.
+        """Read a batch of due sidecar files, rotating between accounts. Return whether any were read."""
+        # Check first: the worker calls this before each account's previews, and most servers have no sidecar files at
+        # all.
         if not await self._db.look(queue.is_any_due, SIDE_FILE):
             return False
         has_read = False
@@ -62,7 +63,7 @@ class SideFiles:
         name = f"Sidecar file {version_id}"
         check = partial(check_readable, self._parts, name, version_id, length=takeout.MAX_BYTES)
         async with self._jobs.running(attempt, check=check):
-            # A side file has a single chunk, or none if it has just been purged.
+            # A sidecar file has one chunk, or none if it has just been purged.
             pieces = await self._db.read(chunk_lists.pieces, version_id, after=-1, limit=1)
             content = await self._downloads.piece(name, pieces[0]) if pieces else b""
             await self._db.run(dating.note_side_file, version_id, due.account_id, takeout.facts_in(content))

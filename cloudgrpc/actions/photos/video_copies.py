@@ -1,6 +1,6 @@
-"""Make and serve the small H.264 copies of videos, which play in every browser and on slow lines.
+"""Create and serve small H.264 copies of videos, which play in every browser and over slow connections.
 
-Two workers take the jobs of the queue. One takes only short videos, so that no long conversion holds them up.
+Two workers process the queue. One only takes short videos, so that long conversions don't hold them up.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class _Worker:
 
 
 class VideoCopies:
-    """`throttle` paces the reading of the originals."""
+    """Creates and serves small copies of videos. `throttle` limits the rate at which originals are read."""
 
     def __init__(
         self,
@@ -74,7 +74,10 @@ class VideoCopies:
         self._workers = [_Worker(one, Decoder(self._spool_folder)) for one in (short, self._limits) if one.size_bytes]
 
     async def state(self, file: File, *, is_played: bool) -> bounds.State:
-        """Return the state of the copy of a file whose access the caller has checked. Playing it requests a copy."""
+        """Return the state of a video's copy, and request a copy if the video is being played.
+
+        The caller must have checked access.
+        """
         if file.media is None or file.media.kind != "video":
             return "none"
         status = await self._db.read(video_copies.status, file.version_id)
@@ -88,7 +91,7 @@ class VideoCopies:
         return status.state
 
     async def open(self, original: Opened) -> tuple[Opened, str]:
-        """Return the copy of an opened video as a file, and its tag. Raises: Missing."""
+        """Return an opened video's copy as a file, along with its tag. Raises: Missing."""
         file = original.file
         found = await self._db.read(video_copies.stored, file.version_id)
         if found is None:
@@ -99,19 +102,19 @@ class VideoCopies:
         return replace(original, file=copy, length=size_bytes, first_position=bounds.FIRST_POSITION), tag
 
     def workers(self) -> list[Step]:
-        """Return for each worker a step that makes one copy."""
+        """Return one step per worker, each of which creates one copy."""
         return [partial(self._work, worker) for worker in self._workers]
 
     async def close(self) -> None:
         await asyncio.gather(*(worker.decoder.close() for worker in self._workers))
 
     async def tidy(self) -> None:
-        """Delete the jobs that no worker will ever take, because their videos cannot get a copy."""
+        """Delete the jobs that no worker will ever take because their videos can't get a copy."""
         if await self._db.read(video_copies.has_impossible, self._limits):
             await self._db.run(video_copies.drop_impossible, self._limits)
 
     def _may_get_copy(self, file: File) -> bool:
-        """Return whether a video is within the limits, as far as they are known before it has been read."""
+        """Return whether a video is within the limits, as far as we can tell before it has been read."""
         media = file.media
         if media is None or file.size_bytes > self._limits.size_bytes or not programs.find("video"):
             return False
@@ -120,7 +123,7 @@ class VideoCopies:
         return media.state == "waiting"
 
     async def _work(self, worker: _Worker) -> bool:
-        """Take the next account's job within the worker's limits. Return False if there is none, or if it fails."""
+        """Run the next account's job within the worker's limits. Return False if there is none or it fails."""
         due = await self._db.read(video_copies.next_due, worker.last_account_id, worker.limits)
         if not due or not programs.find("video") or await self._restore_mode.is_paused():
             return False
@@ -129,7 +132,7 @@ class VideoCopies:
             if claimed := await self._db.run(video_copies.claim, due):
                 await self._attempt(claimed, worker.decoder)
         except CloudError as error:
-            # Only the code is logged, because the message may name the file.
+            # Only log the error code, because the message may contain the file name.
             log.warning("video conversion postponed: %s", error.code)
             return False
         return True
@@ -143,18 +146,23 @@ class VideoCopies:
             await self._convert(video, request, decoder)
 
     async def _check_possible(self, video: Claimed, request: Conversion, max_bytes: int) -> None:
-        """Check that the gateway's disk and the nodes are ready. Raises: DecoderUnavailable, and as `check_nodes`."""
-        # The original and the copy wait on this disk, which may also hold the database.
+        """Check that the gateway's disk and the nodes are ready.
+
+        Raises: DecoderUnavailable, and the errors of `check_nodes`.
+        """
+        # The original and the copy are spooled to this disk, which may also contain the database.
         self._spool_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         if shutil.disk_usage(self._spool_folder).free < 2 * video.size_bytes + MIN_RESERVE_BYTES:
             raise DecoderUnavailable(reason="the gateway's disk is nearly full")
         await self._making.check_nodes(video, request.parts, max_bytes)
 
     async def _convert(self, video: Claimed, request: Conversion, decoder: Decoder) -> None:
-        """Convert a video, store the output on nodes as it arrives, and record the copy. Raises: PreviewPending.
+        """Convert a video, store the output on the nodes as it arrives, and record the copy.
 
-        The copy is sealed like its original, and its first chunk is cached. If the decoder declines the video, the
-        database records that it gets no copy for now.
+        The copy is encrypted like the original, and its first chunk is cached. If the decoder rejects the video, record
+        that it won't get a copy for now.
+
+        Raises: PreviewPending.
         """
         seal = (await self._db.read(checksums.content, video.version_id)).seal
         chunks: list[Picture] = []

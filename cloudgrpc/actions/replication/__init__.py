@@ -1,1 +1,1 @@
-"""Copies of chunks: repair, scrub, rebalance and garbage collection."""
+"""Chunk replication: repair, scrubbing, rebalancing and garbage collection."""

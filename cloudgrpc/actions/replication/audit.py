@@ -1,4 +1,4 @@
-"""The chunk audit: count the ranges of IDs in which something changed, and all ranges in turn."""
+"""The chunk audit, which recounts ID ranges that have changed and also cycles through all ranges in turn."""
 
 from __future__ import annotations
 
@@ -15,16 +15,17 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.tallies import Span
 
-# This many noted ranges are counted at once, which is as many as a batch of repairs may touch.
+# The maximum number of changed ranges to recount in one go. This matches the number that a repair batch can touch.
 NOTED_AT_ONCE = 32
 
 OVERDUE_AT_ONCE = 16
 
 
 class ChunkAudit:
-    """Keeps the totals by which status, repair and rebalance go. `factor`: the wanted number of copies.
+    """Maintains the totals that status reports, repair and rebalancing rely on.
 
-    `idle_since` returns the time of an idle drive's last change, and None for an active drive.
+    `factor` is the replication factor. `idle_since` returns the time of the last change if the cluster is idle, or None
+    if it's active.
     """
 
     def __init__(self, database: Database, factor: int, idle_since: Callable[[], int | None] = lambda: None) -> None:
@@ -33,13 +34,13 @@ class ChunkAudit:
         self._db = database
         self._factor = factor
         self._counting = asyncio.Lock()
-        # The search for notes continues after this ID, so that busy ranges cannot starve the others.
+        # The ID after which the search for audit notes resumes, so that busy ranges can't starve the others.
         self._after = ""
         self._loss_after = ""
         self._rest_until = 0.0
 
     async def round(self) -> None:
-        """Count what has changed, and the range whose turn it is."""
+        """Recount the ranges that have changed, then the next range in the cycle."""
         await self.follow_notes()
         async with self._counting:
             for _ in range(OVERDUE_AT_ONCE):
@@ -58,7 +59,7 @@ class ChunkAudit:
             self._rest_until = clock.monotonic() + rest_s(clock.monotonic() - began) / max(ranges, 1)
 
     async def follow_notes(self) -> bool:
-        """Count some of the ranges in which copies have changed. Return whether those were all."""
+        """Recount a batch of ranges whose copies have changed. Return True if there are none left."""
         async with self._counting:
             for _ in range(NOTED_AT_ONCE):
                 if (span := await self._db.read(audit.noted, self._after)) is None:
@@ -68,7 +69,7 @@ class ChunkAudit:
         return False
 
     async def _count(self, span: Span) -> int:
-        """Count a span, and return how many ranges it now has."""
+        """Recount a span, and return the number of ranges that it now has."""
         done = await self._db.read(audit.recount, span)
         if done.changes_rows:
             await self._db.run(audit.store, done, self._factor)

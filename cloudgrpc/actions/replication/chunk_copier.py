@@ -25,34 +25,33 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# This many copies are made at the same time.
 AT_ONCE = 4
 
-# The checks whether a node is free for a copy are this far apart.
+# The interval between checks for whether a node is available for a copy.
 LOOK_S = 0.2
 
-# This many chunks are planned together.
+# The number of chunks planned per batch.
 BATCH = 2000
 
-# A batch ends after this time. A new survey follows, because more urgent work may have appeared.
+# The time limit for a batch. A new survey is taken afterwards, because more urgent work may have come up.
 BATCH_S = 30.0
 
 
 class Throttle:
-    """Limits the rate of background work, and lowers it further while users transfer files.
+    """Limits the rate of background work, and slows it down further while users are transferring files.
 
-    `busy`: returns how busy users keep the gateway, 0 to 1.
+    `busy` returns the gateway's load from users, from 0 to 1.
     """
 
     def __init__(self, mib_s: float, busy: Callable[[], float]) -> None:
         self.mib_s = mib_s
         self._busy = busy
-        # The rate allows the next bytes at this time of the monotonic clock.
+        # The monotonic time at which the rate limit allows more bytes.
         self._free_at = 0.0
 
     @property
     def batch_bytes(self) -> int:
-        """Return how many bytes the rate allows between two surveys."""
+        """The number of bytes that the rate limit allows between two surveys."""
         return int(self.mib_s * (1 << 20) * BATCH_S)
 
     @property
@@ -60,7 +59,7 @@ class Throttle:
         return self._free_at <= clock.monotonic()
 
     async def let(self, length: int) -> None:
-        """Wait until the rate allows this many bytes."""
+        """Wait until the rate limit allows `length` more bytes."""
         moment = clock.monotonic()
         start = max(moment, self._free_at)
         self._free_at = start + length / (repair.adapted(self.mib_s, self._busy()) * (1 << 20))
@@ -69,7 +68,7 @@ class Throttle:
 
 @dataclass(frozen=True)
 class Carried:
-    """The copy orders that succeeded and those that failed. Orders in neither list were not begun."""
+    """The copy orders that succeeded and those that failed. Orders in neither list were never started."""
 
     made: list[CopyOrder]
     failed: list[CopyOrder]
@@ -82,14 +81,14 @@ class ChunkCopier:
         self._pace = NodePace(nodes)
 
     async def paused(self) -> set[str]:
-        """Return the nodes that neither give nor take copies at this hour."""
+        """Return the nodes that don't send or receive copies at this time of day."""
         await self._pace.limits.refresh()
         return self._pace.limits.paused()
 
     async def carry(
         self, orders: Sequence[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
     ) -> Carried:
-        """Make copies in the given order, a few at once, until `stop` returns True. Those of busy nodes come later."""
+        """Make the copies in order, a few at a time, until `stop` returns True. Orders for busy nodes are deferred."""
         paused = await self.paused() if orders else set()
         view = await self._nodes.view()
         usable = view.keys() - paused
@@ -118,7 +117,7 @@ class ChunkCopier:
         return carried
 
     def _take_free(self, queue: list[CopyOrder]) -> CopyOrder | None:
-        """Remove the first order whose nodes are free, and return it with the free source first."""
+        """Pop the first order whose nodes are available, and move the available source to the front of its list."""
         busy = set()
         for index, order in enumerate(queue):
             if (kind := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy:
@@ -131,7 +130,7 @@ class ChunkCopier:
         return None
 
     async def _copy(self, order: CopyOrder) -> bool:
-        """Copy a chunk from the first source that delivers it, and return whether the new copy was recorded."""
+        """Copy a chunk from the first source that can provide it. Return whether the new copy was recorded."""
         view = await self._nodes.view()
         if order.target not in view:
             return False
@@ -147,11 +146,11 @@ class ChunkCopier:
                 self._nodes.report(order.target, order.chunk_id, error)
                 return False
             except CloudError as error:
-                # This gateway raised the error, not the target. So the target itself is unreachable.
+                # The error was raised by this gateway rather than by the target, so the target itself is unreachable.
                 if not error.is_told:
                     self._nodes.report(order.target, order.chunk_id, error)
                     return False
-                # Either node's disk may have failed, so no copy is marked as bad.
+                # The failed disk could be on either node, so don't mark any copy as bad.
                 if isinstance(error, DiskFailed):
                     log.warning("couldn't copy chunk %s from %s to %s: %s", order.chunk_id, source, order.target, error)
                     continue

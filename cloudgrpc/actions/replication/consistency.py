@@ -1,8 +1,8 @@
-"""Check the metadata for contradictions, and compare it with the files on the nodes. Nothing is changed.
+"""Check the metadata for inconsistencies, and compare it with the files on the nodes. The check is read-only.
 
-Nodes and metadata both list chunk IDs in order. The check reads all lists in parallel, one range of IDs at a time, so
-its memory use does not grow with the number of chunks. Each difference is checked again after a pause, because uploads
-and deletions change files and rows at slightly different times.
+The nodes and the metadata both list chunk IDs in sorted order. The check reads all the lists in parallel, one ID range
+at a time, so its memory use doesn't grow with the number of chunks. Each difference is rechecked after a pause, because
+uploads and deletions change files and rows at slightly different times.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A node lists this many chunk IDs at a time.
+# The number of chunk IDs requested from a node at a time.
 PAGE = 2_000
 
-# This is much longer than the time between a change on a node and the matching change in the database.
+# Much longer than the delay between a change on a node and the matching change in the database.
 PAUSE_S = 0.5
 
-# At most this many findings of each level are reported. The summary counts all of them.
+# The maximum number of findings reported per level. The summary still counts all of them.
 MAX_REPORTED = 1_000
 
-# Progress is reported after this many ranges of IDs.
+# The number of ID ranges between progress reports.
 RANGES_PER_REPORT = 50
 
 PARTS = {
@@ -51,7 +51,7 @@ PARTS = {
 
 @dataclass(frozen=True)
 class Summary:
-    """The totals of a check. `missing`, `lost`: chunks; `unknown`: files on nodes."""
+    """The totals from a check. `missing` and `lost` count chunks, while `unknown` counts files on nodes."""
 
     files: int
     chunks: int
@@ -66,7 +66,7 @@ class Summary:
 
 @dataclass(frozen=True)
 class Finding:
-    """A problem, or a report of progress. `summary`: None except in the last finding of a check."""
+    """A problem or a progress report. `summary` is only set on the last finding of a check."""
 
     level: Level
     subject: str
@@ -81,7 +81,7 @@ class ConsistencyCheck:
         self._pause_s = pause_s
 
     async def run(self) -> AsyncIterator[Finding]:
-        """Run the check, and yield its findings as they are made. The last one contains the summary."""
+        """Run the check, yielding findings as they're discovered. The last finding contains the summary."""
         counts: Counter[str] = Counter()
         async for finding in self._all(counts):
             counts[finding.level] += 1
@@ -108,7 +108,7 @@ class ConsistencyCheck:
             yield finding
 
     async def _metadata(self, part: str, counts: Counter[str]) -> AsyncIterator[Finding]:
-        """Check one part of the metadata page by page, yield its faults, and add the checked rows to `counts`."""
+        """Check one part of the metadata page by page, yield its faults, and add the row count to `counts`."""
         after = ""
         while True:
             page = await self._db.read(PARTS[part], after)
@@ -121,9 +121,9 @@ class ConsistencyCheck:
         yield Finding(Level.PROGRESS, "metadata", f"checked {counts[part]} {part}")
 
     async def _nodes_and_metadata(self, counts: Counter[str]) -> AsyncIterator[Finding]:
-        """Compare the nodes' lists of chunks with the database, one range of chunk IDs at a time.
+        """Compare the nodes' chunk lists with the database, one ID range at a time.
 
-        Nodes that cannot be listed are reported as findings. `counts` receives the totals.
+        A node whose chunks can't be listed is reported as a finding. The totals are added to `counts`.
         """
         lists = _NodeLists()
         for node in await self._add_new_nodes(lists):
@@ -151,7 +151,7 @@ class ConsistencyCheck:
         counts["unreachable"] = len(lists.met) - len(lists.seen)
 
     async def _add_new_nodes(self, lists: _NodeLists) -> list[NodeState]:
-        """Add nodes that were registered since the last call. Return those of them that are offline."""
+        """Add the nodes registered since the last call, and return the ones that are offline."""
         self._nodes.forget_view()
         new = [node for node_id, node in (await self._nodes.view()).items() if node_id not in lists.met]
         for node in new:
@@ -161,10 +161,9 @@ class ConsistencyCheck:
     async def _compare_range(
         self, lists: _NodeLists, id_range: IdRange, after: str, counts: Counter[str]
     ) -> AsyncIterator[Finding]:
-        """Compare a range of IDs in the metadata with the lists of the nodes.
+        """Compare one ID range in the metadata with the nodes' chunk lists.
 
-        If they differ, rows and lists are read again after a pause. Only differences that were found both times are
-        reported.
+        If they differ, the rows and lists are reread after a pause. Only differences found both times are reported.
         """
         wanted = await self._db.read(consistency.wanted, self._nodes.settings.replication_factor)
         before = lists.take(id_range.last)
@@ -175,7 +174,7 @@ class ConsistencyCheck:
         await asyncio.sleep(self._pause_s)
         ids = {one.chunk_id for one in found}
         rows = await self._db.read(consistency.read_ids, sorted(ids))
-        # Without this, a chunk that was moved to a new node would look missing.
+        # Otherwise, a chunk that was moved to a new node would appear to be missing.
         await self._add_new_nodes(lists)
         after_it = await lists.list_again(after, id_range.last)
         either = {node_id: (before.get(node_id, set()) | here) & ids for node_id, here in after_it.items()}
@@ -185,9 +184,9 @@ class ConsistencyCheck:
                 yield finding
 
     async def _findings_of(self, one: Disagreement, counts: Counter[str]) -> AsyncIterator[Finding]:
-        """Yield the findings for a disagreement: one for each file of a lost chunk, one for anything else.
+        """Yield the findings for a mismatch: one per affected file if the chunk is lost, otherwise just one.
 
-        Permanently deleted files whose rows still exist are not counted as losses.
+        Permanently deleted files whose rows still exist don't count as losses.
         """
         if one.level is Level.NOTE:
             counts["unknown"] += 1
@@ -201,20 +200,20 @@ class ConsistencyCheck:
 
 
 class _NodeLists:
-    """The lists of chunk IDs of several nodes, read in parallel. A node that fails is left out from then on."""
+    """Chunk ID lists from several nodes, read in parallel. Once a node fails, it's excluded from then on."""
 
     def __init__(self) -> None:
         self.met: set[str] = set()
-        # This counts the files that were compared so far, for each reachable node.
+        # The number of files compared so far on each reachable node.
         self.seen: dict[str, int] = {}
         self._stores: dict[str, NodeStore] = {}
-        # These IDs were listed, but not taken yet.
+        # IDs that have been fetched but not yet consumed.
         self._ahead: dict[str, list[str]] = {}
         self._ended: set[str] = set()
         self._failures: list[tuple[str, str]] = []
 
     def join(self, node_id: str, store: NodeStore | None) -> None:
-        """Add a node. `store`: None if the node is offline. It is then left out, even if it comes back."""
+        """Add a node. If it's offline, pass None for `store`, and it stays excluded even if it comes back."""
         self.met.add(node_id)
         if store is not None:
             self.seen[node_id] = 0
@@ -222,16 +221,16 @@ class _NodeLists:
             self._ahead[node_id] = []
 
     async def list_ahead(self, after: str) -> str:
-        """Read more IDs from every node of which less than a page is waiting to be taken.
+        """Fetch more IDs from every node that has less than a page buffered.
 
-        Return the last ID up to which the lists of all nodes are complete, or "" if all lists have ended.
+        Return the highest ID up to which every node's list is complete, or "" if all the lists have ended.
         """
         short = [one for one in self._stores if one not in self._ended and len(self._ahead[one]) < PAGE]
         await asyncio.gather(*(self._list_more(node_id, after) for node_id in short))
         return min((self._ahead[one][-1] for one in self._stores if one not in self._ended), default="")
 
     def take(self, last: str) -> dict[str, set[str]]:
-        """Return the IDs up to `last` that each reachable node has. `last`: "" for everything that was listed."""
+        """Consume and return each reachable node's IDs up to `last`, or all buffered IDs if `last` is ""."""
         taken = {}
         for node_id in self._stores:
             here, self._ahead[node_id] = _split(self._ahead[node_id], last)
@@ -240,7 +239,7 @@ class _NodeLists:
         return taken
 
     async def list_again(self, after: str, last: str) -> dict[str, set[str]]:
-        """List a range of IDs once more, and return the IDs that each reachable node has in it now."""
+        """Fetch an ID range again, and return the IDs that each reachable node now has in it."""
         node_ids = list(self._stores)
         lists = await asyncio.gather(*(self._list_until(node_id, after, last) for node_id in node_ids))
         return {node_id: here for node_id, here in zip(node_ids, lists, strict=True) if here is not None}
@@ -268,7 +267,7 @@ class _NodeLists:
         return None
 
     async def _page(self, node_id: str, after: str) -> list[str] | None:
-        """Return a node's next IDs, or None if it failed."""
+        """Return a node's next page of IDs, or None if the request failed."""
         try:
             return without_pieces(await self._stores[node_id].page(after, PAGE))
         except CloudError as error:

@@ -1,6 +1,6 @@
 """Garbage collection: find chunks on nodes that no file needs, and delete them after the grace period.
 
-`meta.replication.orphans` decides what may be deleted. This module runs the steps in their safe order.
+`meta.replication.orphans` decides what can be deleted. This module runs the steps in a safe order.
 """
 
 from __future__ import annotations
@@ -30,17 +30,18 @@ log = logging.getLogger(__name__)
 
 PAGE = 2_000
 
-# A round reads at least this many pages of each node, so that a small node's inventory takes one round.
+# The minimum number of pages read from each node per run, so that a small node's inventory finishes in a single run.
 MIN_PAGES = 3
 
-# One message asks a node to delete this many chunks.
+# The maximum number of chunks per delete request to a node.
 DELETES = 1_000
 
-# If the database does not know a larger share of a node's files, it is probably wrong or empty. So nothing is deleted
-# on that node.
+# If more than this fraction of a node's files are unknown, the database is probably the wrong one or empty, so nothing
+# is deleted from that node.
 UNKNOWN_PART = 0.01
 
-# A node that lacks a larger share of its files fails like one that cannot return a chunk.
+# If more than this fraction of a node's files are missing, it counts as a failed proof, as if the node couldn't return
+# a chunk.
 MISSING_PART = 0.01
 
 
@@ -48,7 +49,7 @@ MISSING_PART = 0.01
 class Inventory:
     """The progress of a node's inventory."""
 
-    # This is the node's state at the beginning of the inventory.
+    # The node's state when the inventory started.
     node: NodeState
     began_at: int
     after: str = ""
@@ -57,13 +58,13 @@ class Inventory:
     missing: int = 0
 
     def is_still_valid_for(self, node: NodeState) -> bool:
-        """Return False if the node has another folder now, or if another gateway has made an inventory since."""
+        """Return False if the node's data folder has changed or another gateway has since taken an inventory."""
         return (self.node.instance_id, self.node.inventory_at) == (node.instance_id, node.inventory_at)
 
 
 class GarbageCollector:
     def __init__(self, database: Database, nodes: Nodes, settings: Upkeep) -> None:
-        # This is True while an inventory waits for the next round.
+        # True while an unfinished inventory is waiting for the next run.
         self.is_behind = False
         self._db = database
         self._nodes = nodes
@@ -72,9 +73,10 @@ class GarbageCollector:
         self._inventories: dict[str, Inventory] = {}
 
     async def take_inventories(self) -> None:
-        """Find differences between the files on nodes and the copies in the database. Delete nothing.
+        """Compare the files on nodes with the copies in the database, without deleting anything.
 
-        Each call continues with the nodes whose last inventory is old enough. A resting disk waits for its window.
+        Each call makes progress on the nodes that are due for an inventory. If a node's disk is being left idle so that
+        it can spin down, the inventory waits for its window.
         """
         if await self._db.look(restore_mode.awaits_backup):
             return
@@ -87,22 +89,22 @@ class GarbageCollector:
                     if node is not None and not await self._may_wait(node):
                         await self._continue_inventory(node)
                 except CloudError as error:
-                    # The other nodes still get their turn, and the next call retries this one.
+                    # Carry on with the other nodes. The next call retries this one.
                     log.warning("couldn't list the chunks on %s: %s", node_id, error)
         finally:
             self._is_listing = False
         self.is_behind = any(node_id in self._inventories for node_id in due_ids)
 
     async def collect(self) -> None:
-        """Mark unneeded copies for deletion after their grace period, and let the nodes delete them.
+        """Mark unneeded copies for deletion after their grace period, and tell the nodes to delete them.
 
-        Also delete the database rows of chunks that have no copy left.
+        Also delete the database rows for chunks that have no copies left.
         """
-        # A damaged database may have lost the rows of chunks that the backup still needs.
+        # A damaged database may have lost the rows for chunks that the backup still needs.
         if self._db.damage:
             return
-        # Keep these rows while an inventory runs, because its list may contain files that were deleted since. An
-        # inventory that begins later cannot contain them, because the nodes have already deleted them.
+        # Keep these rows while an inventory is running, because its list may include files that have since been
+        # deleted. An inventory that starts later can't include them, because the nodes have already deleted them.
         if not self._is_listing:
             await self._db.run(orphans.forget_bare_chunks, self._grace_us, DELETES)
         await self._db.run(orphans.doom_orphans, self._grace_us, DELETES)
@@ -116,17 +118,17 @@ class GarbageCollector:
         return int(self._settings.grace_s * 1_000_000)
 
     async def _may_wait(self, node: NodeState) -> bool:
-        """Return whether an inventory that is due is mere routine, has not begun, and would wake the node's disk."""
+        """Return whether a due inventory can wait: it's routine, hasn't started and would wake the node's disk."""
         is_routine = node.inventory_at is not None and node.is_collecting
         if not is_routine or node.node_id in self._inventories or self._settings.inventory_s < disk_rest.MIN_INTERVAL_S:
             return False
         return node.node_id in await self._nodes.resting()
 
     async def _continue_inventory(self, node: NodeState) -> None:
-        """Compare this round's share of a node's files with the database.
+        """Compare this run's share of a node's files with the database.
 
-        An inventory is one pass over all files of the node. It continues where the last round stopped, and begins again
-        if it is no longer valid for the node.
+        An inventory is one pass over all the files on a node. It resumes where the previous run stopped, or starts
+        again if it's no longer valid for the node.
         """
         inventory = self._inventories.get(node.node_id)
         if inventory is None or not inventory.is_still_valid_for(node):
@@ -141,7 +143,10 @@ class GarbageCollector:
                 return
 
     def _files_per_round(self, node: NodeState, inventory: Inventory) -> float:
-        """Return the pace that spreads an inventory over the period in which it is due. A late one does not pause."""
+        """Return how many files to compare per run to spread an inventory over the period in which it's due.
+
+        There's no limit for an overdue inventory.
+        """
         left_s = ((node.inventory_at or 0) - node.read_at) / 1_000_000 + 2 * self._settings.inventory_s
         if node.inventory_at is None or left_s <= self._settings.round_s:
             return math.inf
@@ -150,7 +155,7 @@ class GarbageCollector:
     async def _compare_page(self, node: NodeState, inventory: Inventory) -> None:
         """Compare the next page of a node's chunk IDs with the database, and record missing and unknown files.
 
-        `bound` ends the page early, so that one transaction does not change all copies of an emptied node.
+        `bound` cuts the page short, so that an emptied node's copies aren't all updated in one transaction.
         """
         wanted, _ = await self._nodes.copies()
         listed_at, bound = await self._db.read(orphans.begin_page, node.node_id, inventory.after, nodes.COPIES_AT_ONCE)
@@ -171,7 +176,7 @@ class GarbageCollector:
         inventory.unknown += found.unknown
 
     async def _end_inventory(self, inventory: Inventory) -> None:
-        """Record a finished inventory. Too many unknown files stop all garbage collection on the node."""
+        """Record a finished inventory. Stop all garbage collection on the node if too many files are unknown."""
         node = inventory.node
         files = inventory.files
         unknown = inventory.unknown
@@ -183,7 +188,7 @@ class GarbageCollector:
                 files,
                 node.node_id,
             )
-        # The first inventory of a data folder also misses the copies of the folder before it.
+        # Skip a data folder's first inventory, which also reports the copies from the previous folder as missing.
         if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MISSING_PART:
             await self._db.run(scrubs.note_loss, node.node_id)
         await self._db.run(
@@ -204,7 +209,7 @@ class GarbageCollector:
             await self._db.run(orphans.doom_stray, node.node_id, stray.chunk_id, self._grace_us, verified, factor)
 
     async def _verify(self, stray: DueStray) -> list[str]:
-        """Read the chunk from the nodes that are to keep it, and return the nodes whose copy is intact."""
+        """Read the chunk from the nodes that will keep it, and return the nodes whose copy is intact."""
         view = await self._nodes.view()
         verified = []
         for keeper in stray.keepers:
@@ -219,7 +224,7 @@ class GarbageCollector:
         return verified
 
     async def delete_doomed(self, node: NodeState) -> int:
-        """Let a node delete one batch of its doomed copies, and return how many it deleted."""
+        """Tell a node to delete one batch of the copies marked for deletion. Return how many it deleted."""
         doomed = await self._db.read(orphans.doomed_on, node.node_id, DELETES)
         if not doomed:
             return 0

@@ -1,8 +1,8 @@
-"""Keep the wanted number of copies of every chunk, spread evenly over the nodes.
+"""Maintain the target number of copies of every chunk, spread evenly across the nodes.
 
-Each round begins with a survey, which adds up the totals of the audit. Then missing copies are restored and surplus
-ones deleted. If there were none of either kind, copies are moved from full nodes to emptier ones. While the time is
-unconfirmed, only a drain deletes copies.
+Each run starts with a survey, which adds up the audit totals. It then restores missing copies and deletes surplus ones.
+If there were none of either, it moves copies from full nodes to emptier ones. While the system time is unconfirmed,
+copies are only deleted to drain a node.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
 
-# A batch may copy for at least this many times as long as its survey took.
+# The minimum time that a batch is allowed to spend copying, as a multiple of the time its survey took.
 SURVEYS_APART = 2
 
 
@@ -48,11 +48,12 @@ class ReplicationManager:
         self._repair = repair
         self._surplus = extras
         self._rebalance = rebalance
-        # Newly reported work ends no batch before this time. Otherwise surveys would crowd out the copying.
+        # The earliest time at which newly reported work can interrupt a batch. Without this, surveys would crowd out
+        # the copying.
         self._not_before = 0.0
 
     async def round(self) -> bool:
-        """Process one batch of each kind, and return whether there may be more to do at once."""
+        """Process one batch of each kind, and return whether there may be more work to do immediately."""
         await self._repair.examine_bad()
         began = clock.monotonic()
         is_counted = await self.audit.follow_notes()
@@ -76,7 +77,7 @@ class ReplicationManager:
                 await self._db.run(node_admin.note_drained, node.node_id)
 
     def _stop_after_batch(self) -> Stop:
-        """Return a check that ends a batch after BATCH_S, or earlier if new repair work was reported."""
+        """Return a predicate that stops a batch after `BATCH_S`, or earlier if new repair work is reported."""
         moment = clock.monotonic() + BATCH_S
 
         def stop() -> bool:

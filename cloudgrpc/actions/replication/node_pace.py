@@ -1,4 +1,4 @@
-"""Keep repair within what each node allows, and leave half of a slow line to its other users."""
+"""Keep repair traffic within each node's limits, and leave half of a slow connection free for other traffic."""
 
 from __future__ import annotations
 
@@ -21,22 +21,26 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.lanes import Lane
 
 FRESH_S = 10.0
-# A node outside its hours is asked less often, because its work waits all day, and beginning late does no harm.
+# A node outside its maintenance hours is polled less often, because its work waits all day anyway and a late start does
+# no harm.
 PAUSED_FRESH_S = 300.0
 
-# A round waits this long for a node's limits. After that, its last known limits are used.
+# How long a run waits for a node's limits before falling back to the last known ones.
 PATIENCE_S = 1.0
 
 LINE_SHARE = 0.5
 
-# The time of a smaller copy says little about a line.
+# The duration of a copy smaller than this says little about the connection speed.
 LARGE_BYTES = 1 << 20
 
 SLOW_COPY_S = 2.0
 
 
 class NodeLimits:
-    """Asks the nodes for their limits. A node knows its own local time, so it says whether its hours have begun."""
+    """Fetches and caches the nodes' limits.
+
+    Each node knows its own local time, so it reports whether its maintenance hours have started.
+    """
 
     def __init__(self, nodes: Nodes) -> None:
         self._nodes = nodes
@@ -50,7 +54,10 @@ class NodeLimits:
         return {node_id for node_id, limits in self._known.items() if limits.is_paused}
 
     async def refresh(self, node_ids: Collection[str] | None = None) -> None:
-        """Ask these nodes, or all, unless their last answer is recent. Call it only when there is work for them."""
+        """Fetch the limits of the given nodes (all by default), unless they were fetched recently.
+
+        Only call this when there's work for those nodes.
+        """
         new = []
         for node in (await self._nodes.view()).values():
             store = self._nodes.store(node)
@@ -66,25 +73,25 @@ class NodeLimits:
         if node_id not in self._asked:
             return True
         asked_store, asked_at, asking = self._asked[node_id]
-        # A node gets a new store when it has restarted, perhaps with other limits.
+        # A new store means that the node has restarted, possibly with different limits.
         if asked_store is not store:
             return True
         fresh_s = PAUSED_FRESH_S if self.of(node_id).is_paused else FRESH_S
         return asking.done() and clock.monotonic() - asked_at >= fresh_s
 
     async def _ask(self, node_id: str, store: NodeStore) -> None:
-        # A node that is too old for this call fails here, too.
+        # This also fails if the node's version is too old to support the request.
         with contextlib.suppress(CloudError):
             self._known[node_id] = await store.upkeep_limits()
 
 
 @dataclass
 class _Pace:
-    """The copies from one node, or to one node."""
+    """Pacing state for one node's outgoing or incoming copies."""
 
-    # This many large copies are running.
+    # The number of large copies in progress.
     large: int = 0
-    # This is the speed of the last large copy. It is infinite if that copy was quick.
+    # The speed of the last large copy, or infinity if it was fast.
     bytes_s: float | None = None
     free_at: float = 0.0
 
@@ -97,7 +104,7 @@ class NodePace:
         self._capped_until: defaultdict[str, float] = defaultdict(float)
 
     def is_free(self, source: str, target: str, length: int) -> bool:
-        """Return whether a copy may begin now. Large ones go one by one until a node is known to be quick."""
+        """Return whether a copy can start now. Large copies run one at a time until a node is known to be fast."""
         moment = clock.monotonic()
         return max(self._capped_until[source], self._capped_until[target]) <= moment and all(
             pace.free_at <= moment and not (length >= LARGE_BYTES and pace.large and pace.bytes_s != math.inf)
@@ -112,7 +119,10 @@ class NodePace:
         wait: Awaitable[None],
         work: Callable[[], Awaitable[bool]],
     ) -> bool:
-        """Book a copy on both nodes at once, and make it after `wait`. `work` returns whether it succeeded."""
+        """Reserve capacity on both nodes immediately, then make the copy once `wait` completes.
+
+        `work` makes the copy and returns whether it succeeded.
+        """
         began = clock.monotonic()
         is_large = length >= LARGE_BYTES
         ends = [(self._from[source.name], source.line.inward), (self._to[target.name], target.line.outward)]
@@ -134,7 +144,7 @@ class NodePace:
                     pace.large -= 1
         took_s = clock.monotonic() - began
         for pace, lane in ends if is_large and is_made else ():
-            # If this lane is known to be fast, a slow copy was the fault of the other end.
+            # If this lane is known to be fast, a slow copy was caused by the other end.
             is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S
             pace.bytes_s = math.inf if is_quick else length / took_s
             pace.free_at = began + length / (LINE_SHARE * pace.bytes_s)
@@ -142,5 +152,8 @@ class NodePace:
 
 
 def _line_bytes_s(pace: _Pace, lane: Lane) -> float:
-    """Return the speed of a slow line, or infinity. A slow disk alone can bring a lane down to SLOW_BYTES_S."""
+    """Return the connection's speed if it's slow, or infinity otherwise.
+
+    A slow disk alone can bring a lane's speed down to `SLOW_BYTES_S`.
+    """
     return pace.bytes_s or (lane.bytes_s if 0 < lane.bytes_s < SLOW_BYTES_S / 2 else math.inf)

@@ -1,4 +1,6 @@
-"""Rebalance: move copies from the fullest node to the emptiest. A new copy is made before the old one is given up."""
+"""Rebalancing: move copies from the fullest node to the emptiest. The new copy is made before the old one is
+deleted.
+"""
 
 from __future__ import annotations
 
@@ -24,8 +26,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Rebalancing starts when the fullness of two nodes differs by `rebalance_percent`, and stops at this share of that
-# difference. If it stopped at the full difference, the next upload could start it again.
+# Rebalancing starts when two nodes differ in fullness by `rebalance_percent`, and stops when the gap falls to this
+# fraction of that threshold. If it stopped at the threshold itself, the next upload could trigger it again.
 STOP_SHARE = 0.5
 
 
@@ -51,13 +53,13 @@ class Rebalance:
     async def even_out(self, survey: Survey, earned: Mapping[str, float], stop: Stop) -> int:
         """Move one batch of copies, and return how many were moved.
 
-        `earned` says for each node how much of its share of chunks it has earned by proofs, from 0 to 1.
+        `earned` maps each node to the fraction (0 to 1) of its share of chunks that it has earned by passing proofs.
         """
         gap = self._settings.rebalance_percent / 100 * (STOP_SHARE if self._is_going else 1)
-        # The totals may lack the newest uploads, so the usage that the nodes report must show the difference too.
+        # The totals may not include the latest uploads, so the gap must also show in the usage that the nodes report.
         move = next_move(survey, gap, earned) if _difference(list(survey.members.values())) > gap else None
         if move:
-            # Only a cluster with work to do asks its nodes for their hours.
+            # Only ask the nodes for their maintenance hours when there's work to do.
             survey = survey.without_targets(await self._copier.paused())
             move = next_move(survey, gap, earned)
         self._is_going = move is not None
@@ -66,8 +68,8 @@ class Rebalance:
     async def _move(self, survey: Survey, move: Move, stop: Stop) -> int:
         """Copy a batch of chunks to the target, and return how many arrived.
 
-        The source's copies of those chunks are then offered for deletion as surplus, which first verifies the copies
-        that stay.
+        The source's copies are then submitted for deletion as surplus, which first verifies the copies that will
+        remain.
         """
         found = await self._db.read(spread.find, [(move.groups, move.max_bytes)], BATCH)
         held = bounded(found, min(move.max_bytes, self._throttle.batch_bytes))
@@ -83,7 +85,7 @@ class Rebalance:
 
 
 def _difference(members: Sequence[Member]) -> float:
-    """Return how much fuller the fullest node is than the emptiest one that takes copies, from 0 to 1."""
+    """Return the fullness gap (0 to 1) between the fullest node and the emptiest node that accepts copies."""
     here = [member for member in members if member.is_online and member.is_staying]
     emptiest = min((member.fullness for member in here if member.takes), default=1.0)
     return max((member.fullness for member in here), default=0.0) - emptiest

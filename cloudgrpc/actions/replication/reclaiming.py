@@ -1,4 +1,7 @@
-"""Free the disk space of unused chunks before their grace period ends: for full nodes, accounts and operators."""
+"""Free the space used by unused chunks before their grace period expires.
+
+This happens when a node is full, when an account is over its limit for unused chunks, or when an admin requests it.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-# After this many heartbeats, every gateway knows what a node has deleted.
+# The number of heartbeats after which every gateway knows what a node has deleted.
 REPORT_HEARTBEATS = 2
 
-# This many of an account's unused chunks are chosen at once, because each choice reads all of them.
+# The number of an account's unused chunks to select at a time. It's large because each selection reads all of them.
 CHOSEN_AT_ONCE = 50_000
 
-# Uploads that wait for space share one attempt to free it for this long.
+# How long uploads that are waiting for space share the result of a single attempt to free some.
 FRESH_S = 0.25
 
 
@@ -43,29 +46,31 @@ class Reclaiming:
         self._nodes = nodes
         self._collector = collector
         self._trash = trash
-        # An unused chunk is kept for transfers that are ending, for downloads that began before background encryption
-        # replaced it, and for backups that refer to it.
+        # An unused chunk is kept for transfers that are still finishing, for downloads that started before background
+        # encryption replaced it, and for backups that refer to it.
         self._holds = Holds(
             transfer_us=int(config.drive.silence_s * 1_000_000),
             unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
         self._copies = config.cluster.replication_factor
-        # An inventory that began this long after a chunk's last use has seen every file that a late sender left.
+        # An inventory that starts this long after a chunk's last use sees every file that a late sender left behind.
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
-        # For each node, this holds its last heartbeat from before it deleted chunks.
+        # Each node's last heartbeat from before it deleted chunks.
         self._outdated: dict[str, int] = {}
-        # Within this time, a node has reported its freed space, and the gateway's cached view of the nodes shows it.
+        # The time it takes for a node to report its freed space and for the gateway's cached view of the nodes to show
+        # it.
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
-        # The space of an unused chunk can be used again after this time at the latest.
+        # The longest it can take for an unused chunk's space to become available again.
         self.longest_wait_s = config.drive.silence_s + 2 * self._report_s
         self._freeing = asyncio.Lock()
-        # Waiting uploads share the answer that full nodes will soon have space, until this monotonic time.
+        # The cached result of whether full nodes will soon have space, shared by waiting uploads, and the monotonic
+        # time at which it expires.
         self._is_space_coming = False
         self._answer_valid_until = 0.0
 
     async def relieve(self) -> None:
-        """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
+        """Delete the oldest unused chunks from nodes that are nearly full. Called on every maintenance run."""
         # In a damaged database, a chunk that a file still needs can look unused.
         if self._db.damage:
             return
@@ -77,7 +82,7 @@ class Reclaiming:
                 await self._relieve(node, excess)
 
     async def free_space(self) -> bool:
-        """Relieve full nodes now, and return whether an upload that found them full has reason to wait."""
+        """Free space on full nodes now, and return whether an upload that found them full should wait."""
         async with self._freeing:
             if not self._is_space_coming or clock.monotonic() >= self._answer_valid_until:
                 await self._trash.sweep()
@@ -89,9 +94,9 @@ class Reclaiming:
             return self._is_space_coming
 
     async def trim(self, account_id: str, quota_bytes: int) -> bool:
-        """Delete an account's unused chunks and their rows beyond its limits. Return False if some must stay."""
+        """Delete the unused chunks and chunk rows that exceed an account's limits. Return False if some must stay."""
         if self._db.damage:
-            # Nothing may be deleted, but that's no reason to reject the account's uploads.
+            # Nothing can safely be deleted, but that's no reason to reject the account's uploads.
             return True
         await self._trash.sweep(account_id)
         if not await self._trim_rows(account_id, DELETED_CHUNKS.of(quota_bytes)):
@@ -109,14 +114,14 @@ class Reclaiming:
                 return True
 
     async def price(self, until_at: int | None) -> Price:
-        """Return what `reclaim` would free and cost. Raises: DriveRestored."""
+        """Return how much space `reclaim` would free and what backups would lose. Raises: DriveRestored."""
         await self._db.read(reclaiming.check_open)
-        # The sweep comes first, so that files that were deleted a moment ago count.
+        # Sweep first, so that recently deleted files are included.
         await self._trash.sweep()
         return await self._db.read(reclaiming.price, until_at, self._holds.backup_us)
 
     async def reclaim(self, operator: Operator, until_at: int) -> int:
-        """Delete all chunks that were unused by `until_at`. Return the bytes that absent nodes will delete later.
+        """Delete all chunks unused as of `until_at`. Return the bytes that unavailable nodes will delete later.
 
         Raises: DatabaseDamaged.
         """
@@ -130,12 +135,12 @@ class Reclaiming:
     async def _drop_extra_versions(self) -> None:
         """Delete the oldest extra versions if the pool would be nearly full even without its unused chunks."""
         nodes = self._nodes.required_in(await self._nodes.view())
-        # A node's figure still includes what it has just deleted, until its next heartbeat.
+        # A node's reported usage still includes what it has just deleted until its next heartbeat.
         if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
             return
         if not pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
             return
-        # The sweep comes first, so that the chunks of deleted versions count as unused.
+        # Sweep first, so that the chunks from deleted versions count as unused.
         await self._trash.sweep()
         needed = [
             (node.used_bytes - await self._db.read(reclaiming.unused_bytes, node.node_id), node.capacity_bytes)
@@ -162,10 +167,10 @@ class Reclaiming:
                 pass
 
     async def _relieve(self, node: NodeState, excess: int) -> None:
-        """Delete unused chunks from one node until `excess` bytes are freed, or until no more may be deleted.
+        """Delete unused chunks from one node until `excess` bytes are freed or nothing more can be deleted.
 
-        The node's reported usage stays too high until its next heartbeat. `_outdated` records that, so that the same
-        excess is not freed twice.
+        The node's reported usage stays too high until its next heartbeat. `_outdated` tracks this, so that the same
+        excess isn't freed twice.
         """
         while excess > 0:
             size = await self._db.run(reclaiming.relieve, node.node_id, excess, self._holds, DELETES)

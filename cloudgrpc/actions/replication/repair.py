@@ -1,4 +1,6 @@
-"""Repair: restore missing copies from node to node, the rarest chunk first, at a limited rate."""
+"""Repair: restore missing copies from node to node at a limited rate, starting with the chunks with the fewest
+copies.
+"""
 
 from __future__ import annotations
 
@@ -26,15 +28,15 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# One round checks this many bad copies.
+# The maximum number of bad copies rechecked per run.
 DOUBTS = 64
 
-# Two checks of the same bad copy are at least this far apart.
+# The minimum interval between two checks of the same bad copy.
 RECHECK_S = 60.0
 
 
 class RepairBackoff:
-    """Delays the next repair of a chunk that could not be copied. The delay grows with the number of failures."""
+    """Delays the next repair attempt for a chunk that couldn't be copied. The delay grows with each failure."""
 
     def __init__(self) -> None:
         self._failures: dict[str, int] = {}
@@ -49,7 +51,8 @@ class RepairBackoff:
         for chunk_id in {order.chunk_id for order in carried.failed}:
             self._failures[chunk_id] = self._failures.get(chunk_id, 0) + 1
             self._until[chunk_id] = moment + repair.setback_s(self._failures[chunk_id])
-        # Entries also expire, because nothing reports that another gateway made a copy or that none is needed now.
+        # Entries also expire, because there's no notification when another gateway makes the copy or it's no longer
+        # needed.
         over = {chunk_id for chunk_id, until in self._until.items() if until + repair.LONGEST_SETBACK_S < moment}
         for chunk_id in over | {order.chunk_id for order in carried.made}:
             self._failures.pop(chunk_id, None)
@@ -59,8 +62,8 @@ class RepairBackoff:
 class Repair:
     """Restores missing copies.
 
-    `fast`: the rate for chunks that have too few readable copies; `slow`: the rate for chunks that have enough, but
-    must leave a node or spread over more zones.
+    `fast` throttles copies of chunks that have too few readable copies. `slow` throttles copies of chunks that have
+    enough, but need to move off a node or spread across more zones.
     """
 
     def __init__(
@@ -74,18 +77,20 @@ class Repair:
         self._meters = meters
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
-        # The examination of bad copies continues after this chunk ID.
+        # The chunk ID after which the scan of bad copies resumes.
         self._bad_after = ""
 
     async def make_missing(self, survey: Survey, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.
 
-        Return whether to continue at once with another batch, and whether this batch had any copies to make.
+        Return whether to continue immediately with another batch, and whether this batch had any copies to make.
 
-        Chunks whose last attempt just failed come last, and so do chunks whose only copies are on nodes that failed
-        recently. They are tried when nothing else is left to do, because their retries would delay the other chunks.
+        Chunks whose last attempt just failed come last, as do chunks whose only copies are on nodes that failed
+        recently. They're only tried when there's nothing else to do, because retrying them would delay the other
+        chunks.
         """
-        # Only a cluster with work to do asks its nodes for their hours, so that the lines of idle nodes stay quiet.
+        # Only ask the nodes for their maintenance hours when there's work to do, to avoid traffic on idle nodes'
+        # connections.
         paused = await self._copier.paused() if survey.lacks_copies else set()
         survey = survey.without(paused).without_targets(paused)
         suspects = self._suspects(survey)
@@ -109,7 +114,7 @@ class Repair:
         return bool(made or (carried.failed and not is_last)), bool(orders)
 
     async def examine_bad(self) -> None:
-        """Forget some bad copies that were replaced, and try those of chunks that have no good copy left."""
+        """Remove a batch of replaced bad copies, and recheck bad copies whose chunks have no good copy left."""
         if (span := await self._db.read(copies.next_bad, self._bad_after, BATCH)) is None:
             return
         self._bad_after = span.last
@@ -127,7 +132,7 @@ class Repair:
         return {node_id for node_id in survey.members if self._nodes.is_suspect(node_id)}
 
     async def _plan(self, survey: Survey, waiting: Collection[str] = frozenset()) -> list[CopyOrder]:
-        """Choose sources and targets for one batch of chunks that lack copies, except those in `waiting`."""
+        """Choose sources and targets for one batch of under-replicated chunks, excluding those in `waiting`."""
         view = await self._nodes.view()
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.failure_zone for node in view.values()}
@@ -139,7 +144,7 @@ class Repair:
         return repair.plan(short, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, doubt: Doubt) -> None:
-        """Mark a bad copy as good if it is readable now, as when a disk or folder that was missing is back."""
+        """Mark a bad copy as good if it's readable again, for example because a missing disk or folder is back."""
         view = await self._nodes.view()
         if doubt.node_id not in view:
             return

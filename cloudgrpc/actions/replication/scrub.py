@@ -1,8 +1,9 @@
-"""Scrub: find damaged and missing copies while another one is intact.
+"""Scrubbing: find damaged and missing copies while another copy is still intact.
 
-Every node reads all its chunks slowly. It could lie about the result, so the gateway also reads random ones back.
-A pass ends with the node's backups and change log, whose IDs sort last.
-On an idle node, both wait for the daily window of `core.nodes.disk_rest`, and then catch up.
+Every node slowly reads all its chunks (a pass). A node could lie about the result, so the gateway also reads random
+chunks back (proofs). A pass ends with the node's backups and change log, whose IDs sort last.
+
+On an idle node, passes and proofs both wait for the daily window defined in `core.nodes.disk_rest`, and then catch up.
 """
 
 from __future__ import annotations
@@ -40,42 +41,45 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A pass that an operator requested runs this long, before all due passes are looked up again.
+# How long a pass requested by an admin runs before the list of due passes is reloaded.
 ROUND_S = 20.0
 
 DAY_US = 86_400 * 1_000_000
 
-# A pass may wait a day for a window at its beginning, before a chunk, and at its end. So it is this much shorter.
+# The number of days by which a pass is shortened, because it may wait a day for a window at the start, before a chunk
+# and at the end.
 WINDOW_RESERVE_DAYS = 3
 
-# A shorter `scrub_days` leaves no such reserve, so its passes ignore the windows.
+# A `scrub_days` shorter than this leaves no time for that reserve, so passes ignore the windows.
 MIN_DAYS_FOR_WINDOWS = 7
 
-# Each running proof holds a chunk in the gateway's memory.
+# Limited because each proof in progress keeps a chunk in the gateway's memory.
 PROOFS_AT_ONCE = 4
 
-# This allows for 4 MiB at 56 kbit/s. Without a timeout, a node that trickles would stop all proofs.
+# Long enough for 4 MiB at 56 kbit/s. Without a timeout, a node that trickles data would block all proofs.
 PROOF_TIMEOUT_S = 600.0
 
-# A timeout is no lie, but a node must not escape by stalling. It is asked for the same chunk again, and fails after
-# this many attempts between which it was never offline. An attempt does not count if its line was down.
+# A timeout doesn't mean that a node is lying, but it mustn't be able to avoid a proof by stalling. The same chunk is
+# requested again, and the node fails after this many attempts if it never went offline in between. Attempts made while
+# its connection was down don't count.
 MAX_STALLS = 12
 
-# A node could feign a broken line whenever it is asked. So it also fails after this many attempts of any kind between
-# which it was never offline. They take a day at the default rate.
+# A node could fake a broken connection whenever it's asked for a chunk, so it also fails after this many attempts of
+# any kind if it never went offline in between. This takes a day at the default rate.
 MAX_ATTEMPTS = 288
 
 
 @dataclass
 class _Proving:
-    """The state of a node's proofs between two rounds."""
+    """A node's proof state, kept between runs."""
 
     not_before: float = 0.0
-    # This many proofs were left out while the disk rested. They follow each other at the rate of a new node.
+    # The number of proofs skipped while the disk was left idle. They're made up at the rate used for new nodes.
     backlog: int = 0
-    # The node has yet to deliver this chunk.
+    # The ID of the chunk that the node has yet to return.
     stalled_id: str = ""
-    # The node has failed to deliver it this many times. The stalls are the attempts during which its line was up.
+    # The number of failed attempts to read that chunk. `stalls` only counts those made while the node's connection was
+    # up.
     attempts: int = 0
     stalls: int = 0
 
@@ -101,7 +105,7 @@ class Scrub:
         self._uses_windows = settings.scrub_days >= MIN_DAYS_FOR_WINDOWS
         reserve_days = WINDOW_RESERVE_DAYS if self._uses_windows else 0
         self._span_us = (settings.scrub_days - reserve_days) * DAY_US
-        # The passes of these nodes go on until they have caught up with their schedule.
+        # The nodes whose passes keep running until they've caught up with their schedule.
         self._behind_ids: set[str] = set()
         self._throttles: defaultdict[str, Throttle] = defaultdict(lambda: Throttle(settings.scrub_mib_s, busy))
         self._mib_s = settings.scrub_mib_s
@@ -111,9 +115,9 @@ class Scrub:
         self._reading = asyncio.Semaphore(PROOFS_AT_ONCE)
 
     async def round(self) -> None:
-        """Continue each pass that is due by one batch, or for ROUND_S if an operator asked for the pass.
+        """Advance each due pass by one batch, or for `ROUND_S` if an admin requested the pass.
 
-        All nodes read at the same time, so a slow node delays the others no longer than one batch takes.
+        All nodes read concurrently, so a slow node delays the others by one batch at most.
         """
         resting_ids = await self._nodes.resting() - self._behind_ids if self._uses_windows else set()
         due = await self._db.read(scrubs.due, self._span_us)
@@ -126,12 +130,12 @@ class Scrub:
         return bool(self._behind_ids)
 
     async def prove(self) -> None:
-        """Read one random chunk back from each node whose proof is due."""
+        """Read one random chunk back from each node that's due for a proof."""
         view = await self._nodes.view()
         cut_off = await self._nodes.read_elsewhere()
         for node in view.values():
-            # A stall is forgiven while the node is offline or cut off from this gateway, because it is then not the
-            # node's fault.
+            # Reset the stall count while the node is offline or cut off from this gateway, because stalls aren't the
+            # node's fault then.
             if not node.is_online or node.node_id in cut_off:
                 self._proving[node.node_id].forget_attempts()
         resting_ids = await self._nodes.resting()
@@ -143,7 +147,7 @@ class Scrub:
         await asyncio.gather(*(self._prove(node) for node in due if not self._limits.of(node.node_id).is_paused))
 
     async def _count_backlog(self, node: NodeState) -> None:
-        """Count the proofs that have become due since the node's last one, while the drive ran, for a day at most."""
+        """Count the proofs that have become due since the node's last one, over at most a day of cluster uptime."""
         state = self._proving[node.node_id]
         interval_us = self._nodes.settings.proof_s * 1_000_000
         if self._may_rest(node) and not state.backlog and node.read_at - node.proved_at >= interval_us:
@@ -151,12 +155,15 @@ class Scrub:
             state.backlog = max(1, int(min(unproven_us, DAY_US) / interval_us))
 
     def _may_rest(self, node: NodeState) -> bool:
-        """Return whether a node's proofs wait for a window. Those of a new or suspect node do not."""
+        """Return whether a node's proofs wait for a window. Proofs for new or suspect nodes don't wait."""
         is_proven = node.proofs >= scrub.FULL_PROOFS and not self._proving[node.node_id].stalled_id
         return is_proven and self._nodes.settings.proof_s >= disk_rest.MIN_INTERVAL_S
 
     def _is_proof_due(self, node: NodeState) -> bool:
-        """Wait for the first inventory of a data folder, which finds the copies that an earlier folder had."""
+        """Return whether a node is due for a proof.
+
+        Proofs wait for a data folder's first inventory, which detects the copies that were in a previous folder.
+        """
         proof_s = self._nodes.settings.proof_s
         if not proof_s or not node.is_online or node.inventory_at is None:
             return False
@@ -169,7 +176,9 @@ class Scrub:
         return node.read_at - node.proved_at >= interval_s * 1_000_000
 
     async def _prove(self, node: NodeState) -> None:
-        """Read one chunk back from a node and record the result. A stall counts only after many attempts."""
+        """Read one chunk back from a node and record the result. A stall only counts as a failure after many
+        attempts.
+        """
         state = self._proving[node.node_id]
         state.backlog = max(0, state.backlog - 1)
         claim = await self._choose(node.node_id, state)
@@ -198,7 +207,7 @@ class Scrub:
             self._nodes.repair_wanted.set()
 
     def _rest(self, node_id: str, length: int) -> None:
-        """Delay the node's next proof, so that reading `length` bytes stays within its own limits on the rate."""
+        """Delay the node's next proof, so that reading `length` bytes stays within the node's own rate limits."""
         limits = self._limits.of(node_id)
         rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
         rest_s = length / min(rates) if rates else 0
@@ -206,7 +215,7 @@ class Scrub:
         self._proving[node_id].not_before = clock.monotonic() + max(rest_s, shortest_rest_s)
 
     async def _answers(self, node: NodeState) -> bool:
-        """Return whether the node answers a small call. If it does not, its line is probably down."""
+        """Return whether the node responds to a small request. If it doesn't, its connection is probably down."""
         try:
             await self._nodes.store(node).page(LAST_ID, 1)
         except CloudError as error:
@@ -214,9 +223,10 @@ class Scrub:
         return True
 
     async def _choose(self, node_id: str, state: _Proving) -> Claim | None:
-        """Return the stalled copy if it is still good, else a random one.
+        """Return the stalled copy if it's still good, or otherwise a random copy.
 
-        It is one of many that follow a random ID. The first alone would favour chunks after large gaps.
+        The random copy is picked from a batch that follows a random ID. Always taking the first would favour chunks
+        that come after large gaps.
         """
         if state.stalled_id:
             after = await self._db.read(scrubs.next_claims, node_id, state.stalled_id[:-1], 1)
@@ -229,7 +239,7 @@ class Scrub:
         return secrets.choice(list(set(claims))) if claims else None
 
     async def _read_back(self, node: NodeState, claim: Claim) -> tuple[ProofResult, str]:
-        """Ask the node for the chunk once. Return the result, and the reason if it is a failure."""
+        """Request the chunk from the node once. Return the result, and the reason if it failed."""
         store = self._nodes.store(node)
         try:
             async with self._reading, asyncio.timeout(PROOF_TIMEOUT_S):
@@ -242,17 +252,20 @@ class Scrub:
         return ProofResult.PASSED, ""
 
     def _may_read(self, one: Pass) -> bool:
-        """Apply the node's own limits. An operator's request overrides its hours, but not its rate."""
+        """Apply the node's own limits, and return whether the pass can read now.
+
+        An admin's request overrides the node's maintenance hours, but not its rate limit.
+        """
         limits = self._limits.of(one.node_id)
         throttle = self._throttles[one.node_id]
         throttle.mib_s = min(self._mib_s, limits.scrub_mib_s or self._mib_s)
         return (one.is_asked or not limits.is_paused) and (not limits.scrub_mib_s or throttle.is_free)
 
     async def _continue_pass(self, one: Pass) -> None:
-        """Let a node verify the next batch of its chunks, and end its pass if none are left.
+        """Have a node verify its next batch of chunks, and finish the pass if there are none left.
 
-        A pass that an operator requested (`is_asked`) continues with further batches for up to ROUND_S. A claim is the
-        database's record that the node holds a chunk.
+        A pass requested by an admin (`is_asked`) continues with more batches for up to `ROUND_S`. A claim is the
+        database's record that the node stores a chunk.
         """
         began_at = await self._db.run(scrubs.begin, one.node_id)
         if began_at is None:
@@ -272,7 +285,7 @@ class Scrub:
                 return
 
     async def _read(self, node_id: str, began_at: int, batch: Sequence[Claim]) -> bool:
-        """Let a node verify a batch. Return False if the pass cannot go on now: it resumes later, or has ended."""
+        """Have a node verify a batch. Return False if the pass has ended or has to resume later."""
         node = (await self._nodes.view()).get(node_id)
         if node is None:
             return False
@@ -286,7 +299,8 @@ class Scrub:
         bad = [
             (claim.chunk_id, f"found by scrubbing: {outcome.code}")
             for claim, outcome in outcomes
-            # DiskFailed counts as a bad copy too, because disks lose chunks most often through unreadable sectors.
+            # `DiskFailed` also counts as a bad copy, because unreadable sectors are the most common way for a disk to
+            # lose chunks.
             if isinstance(outcome, ChunkMissing | ChunkCorrupt | DiskFailed)
         ]
         found = await self._db.run(scrubs.note, node_id, began_at, batch[-1].chunk_id, bad)
@@ -298,7 +312,10 @@ class Scrub:
         return found.is_going_on
 
     async def _read_pieces(self, node_id: str, began_at: int, after: str) -> str:
-        """Verify a batch of backup pieces, and end the pass after the last. Return where to continue now, or ""."""
+        """Verify a batch of backup pieces, and finish the pass after the last batch.
+
+        Return the ID to continue from, or "" if the pass can't continue now.
+        """
         node = (await self._nodes.view()).get(node_id)
         if node and self._pieces:
             try:

@@ -1,4 +1,4 @@
-"""Mark surplus copies for deletion, but only after the copies that stay were read and found intact."""
+"""Mark surplus copies for deletion, but only after verifying that the remaining copies are intact."""
 
 from __future__ import annotations
 
@@ -25,20 +25,20 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.replication.spread import Held
     from cloudgrpc.system.meters import Meters
 
-    # This maps the ID of each chunk to the nodes that are to lose their copies.
+    # Maps each chunk ID to the nodes whose copies should be deleted.
     Going = Mapping[str, Sequence[str]]
 
 log = logging.getLogger(__name__)
 
-# This exceeds the length of any chunk, and so selects chunks of all lengths.
+# Larger than any chunk, so using it as a length limit matches every chunk.
 LONGEST = 1 << 62
 
 
 class SurplusCopies:
-    """Gives up surplus copies: marks them for deletion once enough other copies are known to be intact.
+    """Marks surplus copies for deletion once enough other copies are known to be intact.
 
-    `mib_s`: the highest rate at which each node reads copies to verify them; `busy`: returns how busy users keep the
-    gateway, 0 to 1.
+    `mib_s` is the maximum rate at which each node reads copies to verify them. `busy` returns the load that users are
+    putting on the gateway, from 0 to 1.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class SurplusCopies:
         self._meters = meters
 
     async def give_up_surplus(self, survey: Survey, stop: Stop) -> int:
-        """Give up one batch of surplus copies, and return how many were given up."""
+        """Mark one batch of surplus copies for deletion, and return how many were marked."""
         groups = [group for group in survey.groups if surplus(group.holders, survey.members, survey.wanted)]
         if not groups:
             return 0
@@ -60,9 +60,9 @@ class SurplusCopies:
         return await self.give_up(survey, [one for one in held if going[one.chunk_id]], going, stop)
 
     async def give_up_leaving(self, survey: Survey, stop: Stop) -> int:
-        """Give up copies on draining nodes if no file needs their chunks any more. Return how many were given up.
+        """Mark copies on draining nodes for deletion if no file uses their chunks, and return the count.
 
-        One copy on another node stays until the grace period of the chunk is over.
+        A copy on another node is kept until the chunk's grace period is over.
         """
         given_up = 0
         for member in survey.members.values():
@@ -73,7 +73,7 @@ class SurplusCopies:
         return given_up
 
     async def give_up(self, survey: Survey, held: Sequence[Held], going: Going, stop: Stop) -> int:
-        """Give up the copies that `going` lists, if enough other copies are intact. Return how many were given up."""
+        """Mark the copies in `going` for deletion if enough others are intact, and return the count."""
         if not held:
             return 0
         keepers = {one.chunk_id: self._keepers(survey, one, going[one.chunk_id]) for one in held}
@@ -108,7 +108,7 @@ class SurplusCopies:
         ]
 
     async def _intact_on(self, node_id: str, claims: Sequence[Claim], stop: Stop) -> set[str]:
-        """Return which of these chunks the node has intact. A bad copy is marked for repair."""
+        """Return the IDs of the chunks that are intact on the node, and mark bad copies for repair."""
         whole: set[str] = set()
         view = await self._nodes.view()
         while claims and node_id in view and not stop():
@@ -130,7 +130,7 @@ class SurplusCopies:
 
 
 def bounded(held: Sequence[Held], max_bytes: int) -> list[Held]:
-    """Return the first chunks, up to this many bytes in total, but at least one."""
+    """Return the first chunks that fit in `max_bytes`, but always at least one."""
     found: list[Held] = []
     for one in held:
         max_bytes -= one.length

@@ -1,1 +1,1 @@
-"""Shares of files and folders between people."""
+"""Share files and folders between users."""

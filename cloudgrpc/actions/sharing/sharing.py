@@ -38,7 +38,7 @@ ANSWERS = ("accept", "decline", "block", "unblock")
 
 @dataclass(frozen=True)
 class Report:
-    """What became of a list of addresses. `unmailed` got their share, but no mail."""
+    """The result of sharing with a list of addresses. Those in `unmailed` got the share but weren't emailed."""
 
     shared: list[str]
     unclear: list[str]
@@ -46,7 +46,11 @@ class Report:
 
 
 class Sharing:
-    """`takes_user_names`: a name such as "lea" stands for that account, which reveals that the account exists."""
+    """Shares files and folders between users.
+
+    With `takes_user_names`, a username such as "lea" can be given instead of an email address. This reveals whether the
+    account exists.
+    """
 
     def __init__(self, database: Database, *, takes_user_names: bool = False) -> None:
         self._db = database
@@ -56,44 +60,49 @@ class Sharing:
     async def share(
         self, person: Person, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
     ) -> str:
-        """Share a file or folder, and return the share's ID.
+        """Share a file or folder, and return the share ID.
 
-        `permission`: "read", "write", or "" for "read"; `until`: when the share expires (RFC 3339), "" for never.
-        Sharing works the same whether or not the address has an account, so the caller does not learn that.
-        Raises: InvalidField, and see `sharing.share`.
+        `permission` is "read" or "write", and "" means "read". `until` is the expiry time (RFC 3339), or "" for no
+        expiry. Sharing works the same whether or not the address has an account, so the caller can't tell which is the
+        case.
+
+        Raises: InvalidField, and the same errors as `sharing.share`.
         """
         address = await self._address_of(email, "share_with_email")
         if address == person.email:
             raise InvalidField(field="share_with_email", reason=faults.OwnAddress())
         terms = _terms(permission, until)
         share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
-        # A share that became read-only ends its recipient's open uploads and WebDAV locks.
+        # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
         await self._db.run(lapsed.end, person.account_id)
         return share_id
 
     async def share_with_list(
         self, person: Person, entry_id: str, text: str, permission: str, until: str, *, notify: bool
     ) -> Report:
-        """Share with all addresses in a pasted text, except the person's own. Raises: as `share`."""
+        """Share with every address in pasted text except the person's own. Raises: the same as `share`."""
         found = await self._addresses_in(text)
         terms = _terms(permission, until)
         emails = [email for email in found.emails if email != person.email]
         if not emails and not found.unclear:
             raise InvalidField(field="addresses", reason=faults.OwnAddress())
         unmailed = await self._db.run(sharing.share_with_all, person, entry_id, emails, terms, notify=notify)
-        # A share that became read-only ends its recipient's open uploads and WebDAV locks.
+        # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
         await self._db.run(lapsed.end, person.account_id)
         return Report(emails, found.unclear, unmailed)
 
     async def _address_of(self, typed: str, field: str) -> str:
-        """Return the address for an e-mail address, or for the user name of an account. Raises: InvalidField."""
+        """Resolve an email address or an account's username to a normalised address. Raises: InvalidField."""
         known = await self._known_user_names([typed])
         return known.get(typed) or otp.check_email(typed, field)
 
     async def _addresses_in(self, text: str) -> address_lists.AddressList:
-        """Return the addresses in a pasted text, or the accounts in a list that has only user names.
+        """Return the addresses in pasted text, or look up the accounts if it contains only usernames.
 
-        In a list with addresses, a lone name stays unclear, because it may be that of a namesake. Raises: InvalidField.
+        In a list that contains addresses, a bare name is reported as unclear, because the account could belong to
+        someone else with the same name.
+
+        Raises: InvalidField.
         """
         found = address_lists.parse(text, "addresses")
         names = list(dict.fromkeys(filter(None, map(str.strip, re.split(r"[,;\n]", text)))))
@@ -106,7 +115,7 @@ class Sharing:
         return address_lists.AddressList(list(dict.fromkeys(known.values())), unclear)
 
     async def _known_user_names(self, texts: list[str]) -> dict[str, str]:
-        """Return the address for each text that is the user name of an account."""
+        """Map each string that is an existing account's username to that account's email address."""
         addresses = {text: expand_user_name(text) for text in texts if is_user_name(text)}
         if not (addresses and self._takes_user_names):
             return {}
@@ -117,7 +126,7 @@ class Sharing:
         return await self._db.look(sharing.has_members, entry)
 
     async def unshare(self, person: Person, share_id: str, entry_id: str, email: str) -> None:
-        """End a share. Identify it by its ID, or by the shared entry and the recipient's address.
+        """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
 
         Raises: InvalidField, Missing.
         """
@@ -131,7 +140,8 @@ class Sharing:
             address = await self._address_of(email, "shared_with_email")
             await self._db.run(sharing.unshare_with, person, entry_id, address)
             owner_id = person.account_id
-        # The recipient may no longer write here. Ending their open uploads and WebDAV locks frees the owner's quota.
+        # The recipient can no longer write here. Abort their open uploads and release their WebDAV locks, which frees
+        # the owner's quota.
         await self._db.run(lapsed.end, owner_id)
 
     async def open(self, person: Person, share_id: str) -> WithMe:
@@ -139,7 +149,7 @@ class Sharing:
         return await self._db.read(sharing.find_with_me, person, share_id)
 
     async def answer(self, person: Person, owner_email: str, verb: str) -> None:
-        """Accept, decline, block or unblock what somebody shares. Raises: InvalidField, ShareUnknown."""
+        """Accept, decline, block or unblock someone's shares. Raises: InvalidField, ShareUnknown."""
         address = await self._address_of(owner_email, "owner_email")
         if address == person.email:
             raise InvalidField(field="owner_email", reason=faults.OwnAddress())
@@ -161,9 +171,10 @@ class Sharing:
     async def with_me(
         self, person: Person, page_size: int, page_token: str, consent: str = ""
     ) -> tuple[list[WithMe], str]:
-        """Return a page of what others share with the person, and the next page's token ("" after the last).
+        """Return a page of the shares the person has received, and the next page token ("" on the last page).
 
-        `page_size`: 0 for everything in one page. `consent`: "accepted", "waiting", or "" for both.
+        A `page_size` of 0 returns everything in one page. `consent` is "accepted", "waiting", or "" for both.
+
         Raises: InvalidField, ListTooLong.
         """
         if consent not in {"", ACCEPTED, WAITING}:
@@ -175,16 +186,18 @@ class Sharing:
         return found, _token(last)
 
     async def mine(self, person: Person, entry_id: str, page_size: int, page_token: str) -> tuple[list[Mine], str]:
-        """Return a page of what the person shares, and the next page's token ("" after the last).
+        """Return a page of the shares the person owns, and the next page token ("" on the last page).
 
-        `entry_id`: only shares of this file or folder, "" for all. Raises: InvalidField, Missing.
+        `entry_id` selects the shares of one file or folder; pass "" for all shares.
+
+        Raises: InvalidField, Missing.
         """
         limit = check_page_size(page_size, MAX_SHARES_PAGE_SIZE, MAX_SHARES_PAGE_SIZE)
         found, last = await self._db.read(sharing.mine, person, entry_id, read_token(page_token, int, str), limit)
         return found, _token(last)
 
     async def end_expired(self) -> None:
-        """Delete shares that have expired, tell guests about ended ones, and free old names. Upkeep calls this."""
+        """Delete expired shares, notify recipients of ended shares and release old names. Run by maintenance."""
         while ended := await self._db.run(sharing.end_expired, ENDED_AT_ONCE):
             log.info("%d shares expired", ended)
         guests, self._last_guest = await self._db.read(ended_shares.outdated, self._last_guest, GUESTS_PER_ROUND)

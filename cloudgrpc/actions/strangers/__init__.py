@@ -1,1 +1,1 @@
-"""Admit and meter what strangers download, by whichever route they come."""
+"""Authorise and meter public downloads, whichever route they use."""

@@ -1,7 +1,7 @@
-"""Let every download pass the gate for strangers, and the meter of the account that pays for it.
+"""Run every download through the access check for visitors, and meter it against the account that pays for it.
 
-`meta.links.gate` has the rules. Whatever sends the content of a file, or a picture or copy of it, calls `admit` first
-and `count` for each piece.
+The rules are in `meta.links.gate`. Any code that sends a file's content, or an image or copy of it, must call `admit`
+first and then `count` for each piece.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Gate:
         self._meter = meter
 
     async def admit(self, person: Person, file: File) -> Payer | None:
-        """Check that the person may get a file's bytes, and return the payer for `count`. Raises: REFUSALS."""
+        """Check that the person can download a file, and return the payer for `count`. Raises: `REFUSALS`."""
         if gate.is_owner(person, file):
             return None
         payer = await self._db.look(gate.admit, person, file)
@@ -39,7 +39,7 @@ class Gate:
         return payer
 
     async def admit_all(self, person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
-        """Return the payers by file ID, and leave out the files that were taken down. Raises: the other REFUSALS."""
+        """Return the payers by file ID, omitting files that were taken down. Raises: the other `REFUSALS`."""
         if all(gate.is_owner(person, file) for file in files):
             return {file.file_id: None for file in files}
         payers = await self._db.read(gate.admit_all, person, files)
@@ -47,11 +47,16 @@ class Gate:
         return payers
 
     async def check_archive(self, person: Person, entry_ids: Sequence[str]) -> None:
-        """Refuse an archive while an error can still be sent. Each file in it is admitted later. Raises: REFUSALS."""
+        """Check access to an archive up front, while it's still possible to send an error response.
+
+        Each file in the archive is checked individually later.
+
+        Raises: `REFUSALS`.
+        """
         self._check_allowances(await self._db.read(gate.payers_of_archive, person, entry_ids))
 
     def count(self, payer: Payer | None, length: int, *, has_more: bool = False) -> None:
-        """Count a piece that is about to be sent. Raises: LinkPaused, but only if the response `has_more` pieces."""
+        """Count a piece of a response before sending it. Raises: LinkPaused, but only if `has_more` is true."""
         if payer:
             self._meter.add(payer, length, has_more=has_more)
 

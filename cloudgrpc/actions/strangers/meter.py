@@ -1,11 +1,11 @@
-"""Count what an account sends to strangers, and hold it to a daily allowance.
+"""Meter each account's public downloads, and enforce a daily allowance.
 
-The allowance is a fixed-window counter in the database, whose window is the UTC day. Each gateway collects its counts
-in memory and adds them once a second (write-behind).
+The allowance is a fixed-window counter in the database, where the window is the UTC day. Each gateway accumulates
+counts in memory and flushes them once a second (write-behind).
 
-An address that has taken a large part of the allowance is a heavy hitter. Its bytes pause only itself, until the
-allowance is used twice. Otherwise one stranger could cheaply pause an account's links for everybody, because a request
-that is broken off still counts the megabytes in the network's buffers.
+An IP address that has used a large part of the allowance is a heavy hitter. Its traffic only pauses its own downloads,
+until the account reaches twice its allowance. Otherwise a single visitor could cheaply pause an account's links for
+everyone, because an aborted request still counts the megabytes in the network buffers.
 """
 
 from __future__ import annotations
@@ -26,13 +26,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.links.traffic import Payer
 
-# All pictures of a gallery then cost one transaction, and a crash forgets only the last second.
+# With this interval, all the images in a gallery cost one transaction, and a crash loses only the last second of
+# counts.
 STORE_INTERVAL_S = 1.0
 
-# An address is heavy once it has taken a tenth of the allowance.
+# An IP address is a heavy hitter once it has used a tenth of the allowance.
 HEAVY_DIVISOR = 10
 
-# Only the busiest addresses of an account can be heavy, so the others are forgotten to bound the memory.
+# Only an account's busiest IP addresses can be heavy hitters, so the rest are discarded to limit memory use.
 HOSTS_KEPT = 100
 
 
@@ -41,29 +42,29 @@ class Meter:
         self._db = database
         self._settings = settings
 
-        # These bytes are not in the database yet. The keys are the account's ID and then the link's ID.
+        # Byte counts not yet written to the database, by account ID and then link ID.
         self._unstored_bytes: defaultdict[str, Counter[str]] = defaultdict(Counter)
 
-        # This gateway has sent these bytes on `_day`. The keys are the account's ID and then the visitor's address.
+        # Bytes this gateway has sent on `_day`, by account ID and then the visitor's IP address.
         self._bytes_by_host: defaultdict[str, Counter[str]] = defaultdict(Counter)
         self._day = 0
 
-        # These accounts have used their allowance twice, so their running downloads are cut.
+        # Accounts that have used twice their allowance. Their downloads in progress are cut off.
         self._overrun_accounts: set[str] = set()
 
     def check(self, payer: Payer) -> None:
-        """Check that the current visitor may begin a request. Raises: LinkPaused."""
+        """Check that the current visitor can start a request. Raises: LinkPaused."""
         today = payer.read_at // DAY_US
         if self._day < today:
             self._day = today
             self._bytes_by_host.clear()
         if self._is_paused(payer):
             raise _paused_until_midnight(payer)
-        # A new day or a larger quota has ended the overrun, if there was one.
+        # If the account was overrun, a new day or a larger quota has since cleared that.
         self._overrun_accounts.discard(payer.account_id)
 
     def add(self, payer: Payer, length: int, *, has_more: bool) -> None:
-        """Count a piece of a response, which may run on until the allowance is used twice. Raises: LinkPaused."""
+        """Count a piece of a response, which can continue up to twice the allowance. Raises: LinkPaused."""
         if has_more and payer.account_id in self._overrun_accounts:
             raise _paused_until_midnight(payer)
         self._unstored_bytes[payer.account_id][payer.link_id] += length
@@ -75,11 +76,11 @@ class Meter:
             self._bytes_by_host[payer.account_id] = Counter(busiest)
 
     async def store(self) -> None:
-        """Add the counts since the last call to the database."""
+        """Write the counts accumulated since the last call to the database."""
         unstored = self._unstored_bytes
         self._unstored_bytes = defaultdict(Counter)
         for account_id, bytes_by_link in unstored.items():
-            # A database that cannot count must not stop any download.
+            # A database error while counting must not interrupt downloads.
             with suppress(CloudError):
                 is_overrun = await self._db.run(traffic.count, account_id, bytes_by_link, self._allowance_bytes)
                 if is_overrun:
@@ -88,8 +89,8 @@ class Meter:
     def _is_paused(self, payer: Payer) -> bool:
         """Return whether the account's daily allowance is used up for the current visitor.
 
-        Once the allowance is reached, a heavy address is paused. For other visitors, the bytes of heavy addresses do
-        not count, up to one whole allowance.
+        Heavy hitters are paused as soon as the allowance is reached. For other visitors, the heavy hitters' traffic is
+        excluded from the total, up to one full allowance.
         """
         allowance_bytes = self._allowance_bytes(payer.quota_bytes)
         if not allowance_bytes or payer.today_bytes < allowance_bytes:
@@ -105,7 +106,7 @@ class Meter:
         return payer.today_bytes - forgiven_bytes >= allowance_bytes
 
     def _allowance_bytes(self, quota_bytes: int) -> int:
-        """Return the daily allowance of an account with this quota, or 0 if the drive sets no limit."""
+        """Return the daily allowance for an account with this quota, or 0 if the server has no limit."""
         if not self._settings.daily_mb:
             return 0
         return self._settings.daily_mb * MIB + self._settings.daily_quotas * quota_bytes

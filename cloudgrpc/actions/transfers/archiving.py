@@ -1,4 +1,4 @@
-"""List and read the files and folders that are downloaded as one archive. Small files are read in batches."""
+"""List and read files and folders so they can be downloaded as one archive. Small files are read in batches."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
 
-    # None means that the link hides where photos were taken, and that the position cannot be removed from this file.
+    # None means that the link hides photo locations, but the location can't be removed from this file.
     Content = bytes | Opened | None
 
-# The number of entries is limited, because an archive's compressed list of contents stays in memory until its end.
+# Limited because an archive's compressed table of contents stays in memory until the archive is complete.
 MAX_ENTRIES = 100_000
 
-# This many side files of photos may come on top, which is one for each entry.
+# The number of photo sidecar files allowed on top of that: one per entry.
 MAX_SIDE_FILES = MAX_ENTRIES
 
 SELECTED_AT_ONCE = 100
@@ -42,9 +42,12 @@ PAGE = 250
 
 @dataclass(frozen=True)
 class Member:
-    """A file or folder in an archive. `folder_id`: the folder that was listed to find it, "" for the selection."""
+    """A file or folder in an archive.
 
-    # The path of a folder ends with a slash.
+    `folder_id` is the folder whose listing contained the entry, or "" if the entry was selected directly.
+    """
+
+    # Folder paths end with a slash.
     path: str
     entry: File | Folder
     folder_id: str
@@ -64,7 +67,7 @@ class Archiving:
         self._turns: WeakValueDictionary[tuple[object, ...], asyncio.Lock] = WeakValueDictionary()
 
     async def utc_offset_s(self) -> int:
-        """Return the offset of the drive's time zone, in which archives state local times."""
+        """Return the UTC offset of the site's configured time zone, which archives use for local timestamps."""
         return await self._db.read(drive_zone.noted_offset_s)
 
     async def select(self, person: Person, entry_ids: Sequence[str]) -> list[File | Folder]:
@@ -80,11 +83,12 @@ class Archiving:
     async def contents(
         self, person: Person, selected: Sequence[File | Folder], downloads: Downloads
     ) -> AsyncGenerator[tuple[Member, Content]]:
-        """Yield the entries with all that is in them, each folder before its contents.
+        """Yield the entries and everything inside them, with each folder before its contents.
 
-        The person's access is checked after each look-up. So the archive holds no name and no version that was created
-        after that access had ended.
-        Raises: Missing, and as `access.check_person`.
+        The user's access is checked after every lookup, so the archive never contains a name or version that was
+        created after they lost access.
+
+        Raises: Missing, and the same errors as `access.check_person`.
         """
         async for batch in _batches(self._members(person, selected)):
             small = await self._read_small(person, batch, downloads)
@@ -99,9 +103,10 @@ class Archiving:
 
     @asynccontextmanager
     async def _turn(self, person: Person) -> AsyncIterator[None]:
-        """Let one archive of an account work at a time, and one of its links, in which visitors' addresses alternate.
+        """Allow only one archive at a time to do work for an account, and one more for the account's links.
 
-        So a thousand archives cost other calls no more than one. No turn waits for a client.
+        Visitors to those links take turns by IP address. This way, a thousand archives slow down other requests no more
+        than a single archive does. A turn is never held while waiting for a client.
         """
         party = (person.account_id, isinstance(person, Guest))
         async with (
@@ -113,7 +118,7 @@ class Archiving:
     async def _read_small(
         self, person: Person, batch: Sequence[Member], downloads: Downloads
     ) -> dict[str, tuple[File, bytes]]:
-        """Return the small files of a batch by their IDs. Those that are missing must be opened one by one."""
+        """Return a batch's small files, keyed by ID. Any file that's left out must be opened individually."""
         file_ids = [one.entry.file_id for one in batch if isinstance(one.entry, File) and one.is_small]
         found: list[tuple[File, bytes]] = []
         if batch[0].is_small:
@@ -126,7 +131,7 @@ class Archiving:
     async def _open(
         self, person: Person, member: Member, file_id: str, downloads: Downloads
     ) -> tuple[Member, Content] | None:
-        """Return None for a file that was deleted since it was listed, or that was taken down."""
+        """Open a file in the archive. Return None if it was deleted after being listed, or has been taken down."""
         async with self._turn(person):
             try:
                 opened = await downloads.open(person, file_id)
@@ -143,7 +148,7 @@ class Archiving:
         return Member(member.path, entry, member.folder_id), opened
 
     async def _is_deleted(self, person: Person, member: Member) -> bool:
-        """Return whether a missing member was deleted. Otherwise, the person lost access to it."""
+        """Return True if a missing member was deleted, or False if the user lost access to it."""
         try:
             await self._db.read(tree.reach_folder, person, member.folder_id)
         except Missing:
@@ -159,15 +164,14 @@ class Archiving:
     async def _with_contents(
         self, person: Person, entry: File | Folder, folder_id: str, path: str, names: FolderNames
     ) -> AsyncIterator[Member]:
-        """Yield an entry and all that is below it, with their paths in the archive.
+        """Yield an entry and all its descendants, with their paths in the archive.
 
-        `folder_id` and `path` belong to the entry's parent. `names` holds the names that are already used in that
-        parent.
+        `folder_id` and `path` refer to the entry's parent. `names` contains the names already used in that parent.
         """
         if isinstance(entry, File):
             yield Member(path + names.add(entry.name), entry, folder_id)
             return
-        # The root folder has no name, and its contents stand at the top of the archive.
+        # The root folder has no name, so its contents go at the top level of the archive.
         if entry.name:
             path = f"{path}{names.add(entry.name)}/"
             names = FolderNames()
@@ -177,9 +181,10 @@ class Archiving:
                 yield member
 
     async def _children(self, person: Person, folder: Folder) -> AsyncIterator[File | Folder]:
-        """Yield each entry of a folder once.
+        """Yield each entry in a folder exactly once.
 
-        A rename between two pages can hide an entry, so the folder is then read again for those that were missed.
+        An entry that's renamed between two pages can be missed, so after a rename the folder is listed again to find
+        it.
         """
         passes = Passes(folder.name or "/")
         after = None
@@ -207,7 +212,10 @@ class Archiving:
 
 
 async def _batches(members: AsyncIterator[Member]) -> AsyncIterator[list[Member]]:
-    """Group consecutive small members, up to the bytes that any stalled download holds. A large one is alone."""
+    """Group consecutive small members into batches, and put each large member in a batch of its own.
+
+    A batch is no larger than the amount that any stalled download keeps in memory.
+    """
     batch = list[Member]()
     batch_bytes = 0
     async for member in members:
@@ -239,7 +247,7 @@ def _gets_side_files(person: Person) -> bool:
 
 
 def _check_size(selected: Sequence[File | Folder]) -> None:
-    """Check that these entries fit into one archive with their contents. Raises: ArchiveTooLarge."""
+    """Check that these entries and their contents fit in one archive. Raises: ArchiveTooLarge."""
     folder_ids = [one.folder_id for one in selected if isinstance(one, Folder)]
     excess = len(selected) + tree.count_below(folder_ids, MAX_ENTRIES + MAX_SIDE_FILES) - MAX_ENTRIES
     if excess > MAX_SIDE_FILES or (excess > 0 and excess > side_files.count_below(folder_ids)):

@@ -1,4 +1,4 @@
-"""Hold a chunk while it arrives: in memory as far as the budget allows, and otherwise on the disk."""
+"""Buffer an incoming chunk: in memory while the budget allows, and otherwise on disk."""
 
 from __future__ import annotations
 
@@ -18,20 +18,24 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.budget import Budget
     from cloudgrpc.actions.transfers.spool import Spool
 
-# This many bytes need no spool, because the buffer of any connection may hold as many.
+# Chunks up to this size are never spooled, because any connection's buffer can hold this much anyway.
 UNSPOOLED_BYTES = 256 << 10
 
 
 @dataclass
 class ArrivingChunk:
-    """One chunk of `length` bytes. `device`: of a link's visitor, "" if it is unknown, or None if an account sends."""
+    """An incoming chunk of `length` bytes.
+
+    `device` identifies the device of a link's visitor. It's "" if the device is unknown, or None if the sender is an
+    account.
+    """
 
     budget: Budget
     length: int
-    # The chunk's memory is charged to this account.
+    # The account that the chunk's memory is charged to.
     account: str
     device: str | None
-    # This function returns whether the chunk would have to wait for a slow node.
+    # Returns whether the chunk would have to wait for a slow node.
     is_lagging: Callable[[], bool]
     folder: Path
     spool_wait_s: float
@@ -39,7 +43,10 @@ class ArrivingChunk:
     _spool: Spool | None = None
 
     async def receive(self, arriving: AsyncIterator[memoryview]) -> tuple[list[memoryview], Share]:
-        """Return all parts, and the memory for storing them. Raises: TooManySlow, and what `arriving` raises."""
+        """Return all the chunk's parts, and the memory reservation for storing them.
+
+        Raises: TooManySlow, and any error from `arriving`.
+        """
         try:
             with ExitStack() as held:
                 await self._collect(arriving, held)
@@ -51,14 +58,14 @@ class ArrivingChunk:
                     share.release()
                     raise
         except (BodyTooLarge, OSError) as error:
-            # The disk is full, or the wait for a place in the spool has timed out.
+            # Either the disk is full, or we timed out waiting for a spool slot.
             raise TooManySlow from error
         return self._parts, share
 
     async def _collect(self, arriving: AsyncIterator[memoryview], held: ExitStack) -> None:
-        """Receive the chunk into memory, and move all of it to a spool file once the memory budget refuses more.
+        """Receive the chunk into memory, moving all of it to a spool file if the memory budget runs out.
 
-        `held` keeps the memory and the spool file until the caller has taken the chunk over.
+        `held` keeps the memory and the spool file until the caller has taken over the chunk.
         """
         memory = held.enter_context(Share(self.budget.arriving, self.account))
         async for part in arriving:
@@ -71,7 +78,10 @@ class ArrivingChunk:
                 memory.release()
 
     async def _open_spool(self, held: ExitStack) -> Spool:
-        """Raises: TimeoutError if the sender's other chunks keep all its turns, unless slow nodes are the reason."""
+        """Wait for a spool slot and open a spool file.
+
+        Raises: TimeoutError if the sender's other chunks keep using all its slots, unless slow nodes are the cause.
+        """
         async with asyncio.timeout(None if self.is_lagging() else self.spool_wait_s):
             if self.device is not None:
                 held.enter_context(await self.budget.spooled_of_guests.take(1, self.account))

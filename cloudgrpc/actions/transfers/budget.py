@@ -1,7 +1,8 @@
-"""The memory that all transfers of this process share, counted in bytes. Accounts take turns at it.
+"""The memory budget, in bytes, shared by all transfers in this process. Accounts take turns to use it.
 
-Each purpose has a pool of its own. So a small file never waits behind chunks, nor a download behind uploads, nor a
-chunk of a fast node behind those of slow ones. A chunk that is still arriving counts with the bytes that are there.
+Each purpose has its own pool, so small files never wait behind chunks, downloads never wait behind uploads, and chunks
+on fast nodes never wait behind chunks on slow ones. A chunk that's still arriving is only charged for the bytes
+received so far.
 """
 
 from __future__ import annotations
@@ -18,15 +19,16 @@ if TYPE_CHECKING:
 
     from cloudgrpc.system.turns import Share
 
-# Transfers up to this size use the pool for small ones. They are saves, thumbnails and previews.
+# Transfers up to this size (saves, thumbnails and previews) use the pool for small transfers.
 SMALL_BYTES = 512 << 10
 
-# A counted byte takes up to three in all: gRPC copies a chunk for each node, and the allocator keeps freed memory.
+# Each byte in the budget can use up to three bytes of real memory: gRPC copies a chunk for each node, and the allocator
+# holds on to freed memory.
 MEMORY_PER_BYTE = 10
 MIN_BYTES = 64 << 20
 MAX_BYTES = 1 << 30
 
-# One account may hold this many chunks of a pool. More would make its transfers no faster.
+# The maximum number of chunks that one account can have in a pool. More wouldn't make its transfers any faster.
 CHUNKS_OF_ONE = 5
 
 # A chunk that waits longer than this for a node moves to the pool for slow nodes.
@@ -34,24 +36,24 @@ LAGGING_S = 2.0
 
 BUSY_BYTES = 8 * CHUNK_BYTES
 
-# This many chunks may wait on the disk. Each takes an open file, and on average 2 MiB.
+# The maximum number of chunks waiting on disk. Each uses an open file and 2 MiB on average.
 SPOOLED_CHUNKS = 2000
 
-# The visitors of all links of one account may have this many of those chunks together.
+# The combined limit on spooled chunks for the visitors to all of an account's links.
 SPOOLED_OF_GUESTS = 1000
 
-# All uploads of one account, or of one visitor's browser, may have this many of those chunks.
+# The combined limit on spooled chunks for all uploads from one account, or from one visitor's browser.
 SPOOLED_OF_ONE = 12
 
 
 def let_small_pass(size_bytes: int) -> None:
-    """Let other calls go first at the database, if this task uploads a large file."""
+    """Lower the current task's database priority if it's uploading a large file."""
     if size_bytes > SMALL_BYTES:
         PATIENCE.set(Patience.LARGE_UPLOAD)
 
 
 class Budget:
-    """`memory_bytes`: the part of the machine's memory that is there for this gateway."""
+    """The memory pools for transfers. `memory_bytes` is this gateway's share of the machine's memory."""
 
     def __init__(self, memory_bytes: int) -> None:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)
@@ -60,7 +62,7 @@ class Budget:
             capacity = total_bytes * sixteenths // 16
             return Turns(capacity, min(chunks_of_one * CHUNK_BYTES, capacity * 5 // 6))
 
-        # Nobody waits for this pool, because bytes that do not fit into it are spooled to the disk.
+        # Nothing waits for this pool, because bytes that don't fit are spooled to disk.
         self.arriving = pool(5, 8)
         self.small = pool(1, 1)
         self.to_nodes = pool(3, CHUNKS_OF_ONE)
@@ -76,25 +78,28 @@ class Budget:
 
     @property
     def busy(self) -> float:
-        """Return how much transfers keep the gateway busy, 0 to 1."""
+        """How busy the gateway is with transfers, from 0 to 1."""
         return min(1.0, (self.small.taken + self.to_nodes.taken + self.from_nodes.taken) / BUSY_BYTES)
 
     async def to_store(self, length: int, account: str, *, is_lagging: bool = False) -> Share:
-        """Wait for memory for bytes that go to nodes. `is_lagging`, here and below: a node is known to be slow."""
+        """Wait for memory to upload `length` bytes to nodes.
+
+        Here and in the methods below, `is_lagging` means that a node is known to be slow.
+        """
         return await self._pool(length, self.to_slow_nodes if is_lagging else self.to_nodes).take(length, account)
 
     async def to_send(self, length: int, *, is_lagging: bool = False) -> Share:
-        """Wait for memory for bytes that come from a node."""
+        """Wait for memory to download `length` bytes from a node."""
         return await self._pool(length, self.from_slow_nodes if is_lagging else self.from_nodes).take(length)
 
     def ahead(self, length: int, *, is_lagging: bool = False) -> Share | None:
-        """Return memory for bytes that are fetched in advance, or None if other transfers may need it more."""
+        """Reserve memory for a prefetch, or return None if other transfers may need it more."""
         pool = self._pool(length, self.from_slow_nodes if is_lagging else self.from_nodes)
         return pool.try_take(length) if pool.taken + 2 * length <= pool.capacity else None
 
     @contextmanager
     def making_way(self, share: Share) -> Iterator[None]:
-        """Move a share to the pool for slow nodes if the block waits long for one."""
+        """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node."""
 
         async def make_way() -> None:
             await asyncio.sleep(LAGGING_S)

@@ -1,8 +1,8 @@
 """Maintain this gateway's chunk cache in the background.
 
-The cache evicts chunks when it stores new ones, but two things happen without that. Other programs fill the disk, so
-the cache must shrink. And users delete files, whose chunks must not stay on the gateway after the nodes have deleted
-them. A periodic sweep handles both, and checks one page of the cached chunks in each round.
+The cache evicts chunks as it stores new ones, but that doesn't cover two cases. Other programs can fill the disk, so
+the cache has to shrink. Users also delete files, and those chunks must not stay on the gateway after the nodes have
+deleted them. A periodic sweep handles both cases, checking one page of cached chunks per run.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
 
-# This folder lies in the data folder. Each gateway of the machine has a subfolder in it, named by its number.
+# A folder inside the data folder. Each gateway on the machine has a subfolder, named after its number.
 FOLDER = "cache"
 
 ROUND_S = 10.0
 
 
 class CacheUpkeep:
-    """Creates the cache of this gateway, and sweeps it. The gateways of a machine share the configured size equally."""
+    """Creates and sweeps this gateway's cache. The configured size is split equally between the machine's gateways."""
 
     def __init__(self, database: Database, config: Config) -> None:
         self._db = database
@@ -40,7 +40,7 @@ class CacheUpkeep:
         self.cache = ChunkCache(self._folder / str(config.gateway.number), max_bytes, reserve_bytes)
 
     async def trim(self) -> None:
-        """Shrink the cache to the space that it may take. The first call loads what an earlier process left."""
+        """Shrink the cache to its allowed size. The first call loads the chunks left by a previous process."""
         if not self._is_loaded:
             await asyncio.to_thread(self._remove_unused_folders)
             await self.cache.load()
@@ -48,7 +48,7 @@ class CacheUpkeep:
         self.cache.trim()
 
     async def sweep(self) -> None:
-        """Check the next page of cached chunks, and discard those that no file has used for the grace period."""
+        """Check the next page of cached chunks, and discard any that no file has used for the grace period."""
         unchecked = self._unchecked or self.cache.chunk_ids()
         page = unchecked[: orphans.BATCH]
         self._unchecked = unchecked[orphans.BATCH :]
@@ -57,7 +57,7 @@ class CacheUpkeep:
                 self.cache.discard(chunk_id)
 
     def _remove_unused_folders(self) -> None:
-        """Delete the caches of gateways that no longer run, because the operator has lowered their number."""
+        """Delete the caches of gateways that no longer run because the admin reduced the number of gateways."""
         for folder in self._folder.glob("*"):
             if folder.name.isdecimal() and int(folder.name) > self._gateway_count:
                 shutil.rmtree(folder, ignore_errors=True)

@@ -1,7 +1,7 @@
-"""Read contents back from the nodes, to verify claimed digests and to compute missing checksums in one pass.
+"""Read file contents back from the nodes, to verify claimed digests and compute missing checksums in one pass.
 
-That happens when a WebDAV client asks for the checksums of a file, and in the background for claimed digests that
-others than their senders may need. See `meta.files.digests`.
+This happens when a WebDAV client requests a file's checksums. It also runs in the background for claimed digests that
+someone other than the sender may need. See `meta.files.digests`.
 """
 
 from __future__ import annotations
@@ -35,29 +35,29 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# This many contents are read at once for one account.
+# The maximum number of versions read concurrently for one account.
 READS_OF_ONE = 4
 
-# The background work pauses after this many chunks, and holds nothing of the memory budget meanwhile.
+# The number of chunks between pauses in background work. No budget memory is held during a pause.
 CHUNKS_PER_STEP = 8
 
-# After this time, the background work looks for newer uploads again.
+# How long background work runs before checking for newer uploads.
 ROUND_S = 30.0
 
-# At most this share of the time goes into looking for claims among many private ones.
+# The maximum fraction of time spent searching for claims to verify among the many private ones.
 LOOK_SHARE = 0.01
 
 
 @dataclass
 class _Read:
-    """A content that is being read. It goes on if the client leaves, so that its next request finds it done."""
+    """A read in progress. It continues if the client disconnects, so the result is ready for the next request."""
 
     is_awaited: bool
     task: asyncio.Task[str | None] = field(init=False)
 
 
 class ContentChecksums:
-    """`throttle`: paces the reading that no client waits for."""
+    """Computes and verifies checksums. `throttle` limits the rate of reads that no client is waiting for."""
 
     def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
         self._parts = parts
@@ -65,13 +65,13 @@ class ContentChecksums:
         self._jobs = jobs
         self._downloads = downloads
         self._throttle = throttle
-        # The keys are version IDs.
+        # Keyed by version ID.
         self._reads: dict[str, _Read] = {}
         self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
         self._look_at = 0.0
 
     async def of(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
-        """Return the checksums of all these versions for an account that may read them, however long that takes."""
+        """Return the checksums of these versions, however long it takes, for an account that may read them."""
         found = await self._db.read(checksums.known, version_ids)
         missing = [version_id for version_id in version_ids if version_id not in found]
         turns = self._per_account.setdefault(account_id, asyncio.Semaphore(READS_OF_ONE))
@@ -104,7 +104,7 @@ class ContentChecksums:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _read(self, version_id: str, *, is_awaited: bool) -> asyncio.Task[str | None]:
-        """Begin to read a version, or join the read that is running. Its result is None if it fails."""
+        """Start reading a version, or join a read in progress. The task's result is None if the read fails."""
         read = self._reads.get(version_id)
         if read is None:
             read = _Read(is_awaited)
@@ -116,7 +116,7 @@ class ContentChecksums:
 
     async def _try(self, version_id: str, read: _Read) -> str | None:
         try:
-            # Another request or gateway may have computed the checksums meanwhile.
+            # Another request or gateway may have computed the checksums in the meantime.
             done = await self._db.read(checksums.known, [version_id])
             if version_id in done:
                 return done[version_id]
@@ -129,11 +129,11 @@ class ContentChecksums:
             return None
 
     async def _compute_as_job(self, version_id: str, read: _Read) -> str | None:
-        """Do as `_compute`, and let the job queue hold back the next attempt if this one fails."""
+        """Run `_compute` as a job, so that the job queue delays the next attempt if this one fails."""
         stored = await self._db.read(checksums.content, version_id)
         attempt = await self._db.run(checksums.take_job, version_id)
         if attempt is None:
-            # A client may have joined this read meanwhile, and does not wait for the job.
+            # A client may have joined this read in the meantime, and shouldn't have to wait for the job.
             return await self._compute(version_id, read) if read.is_awaited else None
         check = functools.partial(check_readable, self._parts, stored.name, version_id, length=stored.size_bytes)
         async with self._jobs.running(attempt, check=check):
@@ -142,7 +142,7 @@ class ContentChecksums:
     async def _compute(self, version_id: str, read: _Read) -> str:
         """Read a version's content from the nodes, record its digest and checksums, and return the checksums.
 
-        The rate limit applies only while no client waits for the result. A client may join between two steps.
+        The rate limit only applies while no client is waiting for the result. A client can join between steps.
         """
         stored = await self._db.read(checksums.content, version_id)
         page = functools.partial(chunk_lists.pieces, version_id, seal=stored.seal)

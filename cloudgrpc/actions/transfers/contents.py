@@ -1,9 +1,10 @@
-"""Running digests of unfinished uploads, kept in the memory of this process.
+"""Running digests of unfinished uploads, kept in this process's memory.
 
-If a client sent all chunks in order through this gateway, the gateway need not read them back to finish the upload.
+If a client sends all chunks in order through this gateway, the gateway doesn't need to read them back to finish the
+upload.
 
-After a lost connection, the client resumes a few chunks before the point where the stream ended. So the last few
-digests of each upload are kept. Finishing the upload checks that the digest belongs to the chunks that are stored.
+After a lost connection, the client resumes a few chunks before the point where the stream ended, so the last few
+digests are kept for each upload. Finishing an upload checks that the digest matches the stored chunks.
 """
 
 from __future__ import annotations
@@ -14,20 +15,21 @@ from cloudgrpc.actions.transfers.intake import IDS_AHEAD
 from cloudgrpc.core.transfers.content import Content
 
 UPLOADS = 256
-# How many digests of each upload are kept. The last chunk that arrived is at most this far ahead of the first one that
-# is not stored.
+# The number of digests kept per upload. The last chunk received is at most this far ahead of the first chunk that
+# hasn't been stored.
 MARKS = IDS_AHEAD + 1
 
 
 class Contents:
     def __init__(self) -> None:
-        # The outer keys are upload IDs, and the inner keys are positions of chunks.
+        # Keyed by upload ID, then by chunk position.
         self._marks: OrderedDict[str, dict[int, Content]] = OrderedDict()
 
     def take_up(self, upload_id: str, position: int) -> Content | None:
-        """Return the digest of all chunks before `position`, so that the caller can continue it, or None if unknown.
+        """Return the running digest of all chunks before `position`, or None if it isn't known.
 
-        Digests of later positions are dropped, because the client sends these chunks again.
+        The caller can continue the digest. Digests for later positions are dropped, because the client is resending
+        those chunks.
         """
         marks = self._marks.get(upload_id, {})
         for later in [one for one in marks if one > position]:

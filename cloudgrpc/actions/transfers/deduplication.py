@@ -1,4 +1,4 @@
-"""Spare clients the upload of contents that their own drive has already."""
+"""Let clients skip uploading content that's already in their own drive."""
 
 from __future__ import annotations
 
@@ -22,7 +22,11 @@ if TYPE_CHECKING:
 
 
 class Deduplication:
-    """`is_here` says whether a node shares the gateway's machine. `is_key_unsaved`: see `trust.secrets_backup`."""
+    """Finds and reuses content that a drive already contains.
+
+    `is_here` returns whether a node is on the same machine as the gateway. For `is_key_unsaved`, see
+    `trust.secrets_backup`.
+    """
 
     def __init__(
         self,
@@ -43,11 +47,14 @@ class Deduplication:
         self._limits = limits_of(settings)
 
     async def find(self, person: Person, wanted: Sequence[deduplication.Wanted]) -> list[bool]:
-        """Return for each content whether the person's drive has it."""
+        """Return whether the user's drive already contains each of the `wanted` contents."""
         return [bool(version_id) for version_id in await self._db.read(deduplication.find, person, wanted)]
 
     async def copy(self, request: UploadRequest, digest: str) -> Answer | None:
-        """Store a file whose content the drive has. Return None if it must be sent. Raises: as an upload does."""
+        """Create a file from content that's already in the drive. Return None if it has to be uploaded.
+
+        Raises: the same errors as an upload.
+        """
         wanted = deduplication.Wanted(request.size_bytes, request.attributes.modified_ns, digest)
         (version_id,) = await self._db.read(deduplication.find, request.person, [wanted])
         if not version_id:
@@ -55,14 +62,14 @@ class Deduplication:
         return await self._db.run(deduplication.commit, request, version_id, digest, self._lease_us, self._limits)
 
     async def requirement(self) -> durability.Requirement | None:
-        """Return what makes a version durable, or None if none can be, as the cluster is now."""
+        """Return the requirement for a durable version, or None if the cluster can't currently meet it."""
         wanted, _ = await self._nodes.copies()
         remote = [key for key, node in (await self._nodes.view()).items() if node.is_online and not self._is_here(node)]
         is_possible = remote and wanted >= MIN_COPIES and not self._is_key_unsaved()
         return durability.Requirement(wanted, remote) if is_possible else None
 
     async def obstacles(self) -> list[Obstacle]:
-        """Return what keeps new versions from becoming durable until the operator acts."""
+        """Return the problems that the admin must fix before new versions can become durable."""
         holders = [
             Holder(
                 is_remote=not self._is_here(node),
@@ -79,7 +86,7 @@ class Deduplication:
     async def check_backup(
         self, person: Person, files: Sequence[originals.DeviceFile], required: durability.Requirement | None
     ) -> list[originals.Finding]:
-        """Return what the drive has of each file of a device."""
+        """Return the backup state of each of a device's files."""
         findings, learned = await self._db.read(originals.check, person, files, required)
         if learned:
             await self._db.run(originals.remember, person.account_id, learned)

@@ -1,4 +1,4 @@
-"""Issue the tickets with which a client fetches chunks from nodes."""
+"""Issue tickets that let a client fetch chunks directly from nodes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class ChunkTickets:
 
 @dataclass(frozen=True)
 class TicketPage:
-    """Tickets for consecutive chunks. A page without chunks sends the client through the gateway."""
+    """Tickets for consecutive chunks. An empty page tells the client to go through the gateway."""
 
     data_key: bytes = field(default=b"", repr=False)
     chunks: Sequence[ChunkTickets] = ()
@@ -57,12 +57,15 @@ class DirectDownloads:
         self._count = parts.meters.transferred_bytes.labels("out").inc
 
     async def tickets(self, opened: Opened) -> TicketPage:
-        """Return tickets for the first chunks of a part. Unencrypted chunks get none, as no client can verify them."""
+        """Return tickets for the first chunks of the requested range.
+
+        Unencrypted chunks don't get tickets, because clients can't verify them.
+        """
         file = opened.file
         first = opened.offset // CHUNK_BYTES
         if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
             return TicketPage()
-        # A ticket can be used many times and passed on, and the gateway would count none of that.
+        # A ticket can be reused and passed on, and the gateway wouldn't be able to count that traffic.
         if opened.payer:
             return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
@@ -78,14 +81,17 @@ class DirectDownloads:
             terms = READ, piece.chunk_id, sealed_bytes(file.size_bytes, piece.position), opened.reader.account_id
             tickets = [NodeTicket(one, direct[one], direct[one].ticket(*terms)) for one in holders]
             chunks.append(ChunkTickets(piece.position, piece.chunk_id, tickets))
-            # The bytes count as soon as tickets are issued, because the gateway does not learn whether they are used.
+            # Count the bytes when the tickets are issued, because the gateway never finds out whether they're used.
             if tickets:
                 start = piece.position * CHUNK_BYTES
                 self._count(min(start + CHUNK_BYTES, opened.end) - max(start, opened.offset))
         return TicketPage(file.seal.data_key, chunks)
 
     async def doubt(self, opened: Opened, node_id: str) -> None:
-        """Let a node verify its copy of a part's first chunk. Only the node's own answer can mark that copy bad."""
+        """Ask a node to verify its copy of the first chunk in the requested range.
+
+        Only the node's own response can mark that copy as bad.
+        """
         node = (await self._nodes.view()).get(node_id)
         file = opened.file
         for piece in await self._db.read(
@@ -101,5 +107,5 @@ class DirectDownloads:
 
 
 def sealed_bytes(size_bytes: int, position: int) -> int:
-    """Return the length of an encrypted chunk of a file with this size."""
+    """Return the encrypted length of the chunk at `position` in a file of `size_bytes`."""
     return min(CHUNK_BYTES, size_bytes - position * CHUNK_BYTES) + TAG_BYTES

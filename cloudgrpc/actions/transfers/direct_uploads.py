@@ -1,7 +1,7 @@
-"""Let a client send the chunks of a resumable upload to nodes.
+"""Let a client send the chunks of a resumable upload directly to nodes.
 
-tickets    record new chunk IDs and their nodes (transactions), and only then give out tickets for them
-record     check the nodes' receipts, let nodes make the missing copies, record chunks with a quorum (transaction)
+tickets  record new chunk IDs and their nodes (transactions), and only then issue tickets for them
+record   check acknowledgements, have nodes make missing copies, record chunks with a quorum (transaction)
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# One call makes at most this many copies at the same time.
+# The maximum number of copies that one request makes concurrently.
 COPIES_AT_ONCE = 4
 
-# A chunk is passed on at most this many times. More hops might not fit into the headers of a request.
+# The maximum number of times a chunk is forwarded. More hops might not fit in a request's headers.
 MAX_HOPS = 3
 
 
 @dataclass(frozen=True)
 class Delivery:
-    """A chunk that a client says it has sent. `receipts`: by node."""
+    """A chunk that a client claims to have sent. `receipts` contains the acknowledgements, keyed by node ID."""
 
     chunk_id: str
     checksum: str
@@ -61,10 +61,13 @@ class DirectUploads:
         self._count = parts.meters.transferred_bytes.labels("in").inc
 
     async def tickets(self, person: Person, upload_id: str, positions: range, avoided: Collection[str]) -> TicketPage:
-        """Give the chunks at these positions new IDs, and return tickets for them.
+        """Assign new IDs to the chunks at these positions, and return tickets for them.
 
-        `avoided` names the nodes that the client cannot use, which get no tickets.
-        The page is empty if unused chunks must be deleted first. The client then sends through the gateway, and waits.
+        `avoided` lists the nodes that the client can't use. No tickets are issued for those nodes.
+
+        The page is empty if unused chunks have to be deleted first. The client then uploads through the gateway, and
+        waits.
+
         Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew.
         """
         size_bytes, seal = await self._db.look(upload_sessions.find_writable, person, upload_id)
@@ -103,9 +106,9 @@ class DirectUploads:
     async def record(
         self, person: Person, upload_id: str, deliveries: Sequence[Delivery], avoided: Collection[str]
     ) -> list[str]:
-        """Record the chunks that reach their quorum, and return the IDs of the others. A repetition changes nothing.
+        """Record the chunks that reach their quorum, and return the IDs of the rest. This is idempotent.
 
-        Raises: Missing, ReadOnlyShare, UploadEnded (also if a chunk is not one of this upload any more).
+        Raises: Missing, ReadOnlyShare, UploadEnded (including when a chunk no longer belongs to this upload).
         """
         size_bytes, _ = await self._db.look(upload_sessions.find_writable, person, upload_id)
         by_id = {one.chunk_id: one for one in deliveries}
@@ -116,7 +119,7 @@ class DirectUploads:
         suspects = set(avoided)
 
         async def complete(one: Delivery) -> Stored:
-            """Keep only the holders whose receipts are valid, and let other nodes make the missing copies."""
+            """Keep only the nodes with valid acknowledgements, and have other nodes make the missing copies."""
             length = sealed_bytes(size_bytes, positions[one.chunk_id])
             holders = tuple(
                 node_id
@@ -134,7 +137,7 @@ class DirectUploads:
         return [one.chunk_id for one in chunks if len(one.node_ids) < quorum]
 
     async def _copy(self, chunk: Stored, wanted: int, suspects: set[str]) -> Stored:
-        """Let other nodes fetch the chunk from its first holder. Those that fail are added to `suspects`."""
+        """Have other nodes fetch the chunk from the first node that stores it. Add any that fail to `suspects`."""
         takers = await self._nodes.takers()
         view = await self._nodes.view()
         holders = [view[node_id] for node_id in chunk.node_ids if node_id in view]
@@ -145,7 +148,7 @@ class DirectUploads:
         ]
         draws = [random.uniform(1e-9, 1) for _ in others]  # noqa: S311 - no secret
         zones = [placement.zone_key(one.node_id, one.failure_zone) for one in holders]
-        # Not all nodes are tried, because the fault may be the source's.
+        # Don't try every node, because the problem may be with the source.
         for candidate in placement.order(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
             if not 0 < len(holders) < wanted:
                 break
@@ -164,7 +167,10 @@ class DirectUploads:
 
 
 def _chained(tickets: Sequence[NodeTicket], chunk_id: str, view: Mapping[str, NodeState]) -> list[NodeTicket]:
-    """Let each node pass the chunk on to the next that should have it, at the address by which the cluster knows it."""
+    """Chain the tickets so that each node forwards the chunk to the next node that should store it.
+
+    Nodes forward to the address that the cluster uses for the next node.
+    """
     chain = list(tickets)
     for at in reversed(range(min(len(chain) - 1, MAX_HOPS))):
         this, following = chain[at : at + 2]

@@ -1,4 +1,4 @@
-"""Download files. The gateway verifies each chunk before it sends a byte of it, and fetches it once."""
+"""Download files. The gateway fetches each chunk once, and verifies it before sending any of its bytes."""
 
 from __future__ import annotations
 
@@ -44,37 +44,37 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.traffic import Payer
 
-    # This function returns when the client can take more bytes.
+    # Returns when the client is ready for more bytes.
     Write = Callable[[memoryview], Awaitable[None]]
 
-# One query finds this many chunks, which are 128 MiB of a file.
-# On SQLite it runs in the event loop, so it must be short.
+# The number of chunks looked up per query, covering 128 MiB of a file. On SQLite the query runs in the event loop, so
+# it must be quick.
 PIECES_PER_QUERY = 32
 
-# A download holds the minimum of chunks, and up to the maximum while the download has to wait for them.
+# A download starts by holding the minimum number of chunks, and increases that to the maximum if it has to wait.
 MIN_AT_ONCE = 2
 MAX_AT_ONCE = 5
 
-# A client that needs longer than this for one piece gets smaller pieces.
+# A client that takes longer than this to receive a piece is sent smaller pieces.
 SLOW_S = 1.0
 
-# Pieces have this size where only whole pieces show progress. Even a very slow client takes one in time.
+# The piece size used when progress is only visible per whole piece. Even a very slow client can receive one in time.
 SLOW_PIECE_BYTES = 64 << 10
 
 
 @dataclass(frozen=True)
 class Opened:
-    """A part of a file that is ready to be sent."""
+    """A byte range of a file that's ready to be sent."""
 
     reader: Person
     file: File
     offset: int
     length: int
-    # `Gate.admit` returns this. It has no default, so that nothing is opened past the gate.
+    # The result of `Gate.admit`. It has no default, so that a file can't be opened without the access check.
     payer: Payer | None
-    # The first chunk is set if it was looked up together with the file.
+    # The first chunk, if it was looked up together with the file.
     first: Piece | None = None
-    # The content's chunks begin at this position. The small copy of a video begins at another one than 0.
+    # The position of the content's first chunk. This is non-zero for the small copy of a video.
     first_position: int = 0
 
     @property
@@ -86,16 +86,16 @@ class Opened:
         return self.file.seal is not None and self.length > DIRECT_BYTES and self.payer is None
 
     def priority(self, piece: Piece) -> Priority | None:
-        """Return a chunk's priority in the cache if it is likely to be wanted again, and otherwise None.
+        """Return a chunk's cache priority if it's likely to be needed again, otherwise None.
 
         Caching every chunk would slow down large downloads.
         """
-        # The visitors of a link come in crowds, and all want the same chunks.
+        # A link's visitors tend to arrive in bursts, and they all want the same chunks.
         is_public = isinstance(self.reader, Guest) or self.payer is not None
         if is_public:
             return Priority.CONTENT
 
-        # A player asks for many ranges. The next one often begins or ends in the first or last chunk of this one.
+        # A player requests many ranges, and the next range often starts or ends in this range's first or last chunk.
         is_video = self.file.media is not None and self.file.media.kind == "video"
         is_read_in_ranges = is_video or self.length < self.file.size_bytes
         first_index = self.offset // CHUNK_BYTES
@@ -108,12 +108,13 @@ class Opened:
 
 @dataclass(frozen=True)
 class Chunks:
-    """The chunks of a file, in order. `page(after, limit)`: a query for up to `limit` chunks after a position.
+    """A file's chunks, in order.
 
-    `priority`: as in `Fetches.hold`. Without it every chunk comes from a node, which proves that it is stored.
+    `page(after, limit)` is a query for up to `limit` chunks after a position. For `priority`, see `Fetches.hold`.
+    Without `priority`, every chunk is fetched from a node, which proves that it's stored.
     """
 
-    # This is the file's name.
+    # The file's name.
     name: str
     count: int
     page: Callable[[int, int], list[Piece]]
@@ -122,7 +123,7 @@ class Chunks:
 
 @dataclass
 class _Reading:
-    """One reader's hold on a chunk of the file `name`."""
+    """One reader's reference to a chunk of the file `name`."""
 
     fetches: Fetches
     name: str
@@ -141,7 +142,7 @@ class _Reading:
         self.held = None
 
     async def read(self, offset: int, max_bytes: int = PIECE_BYTES) -> memoryview:
-        """Return some bytes of the chunk from `offset` on. Raises: DataLost, CopiesUnreachable."""
+        """Return some of the chunk's bytes, starting at `offset`. Raises: DataLost, CopiesUnreachable."""
         try:
             while (data := await self.held.read(offset, max_bytes) if self.held else None) is None:
                 self.close()
@@ -162,7 +163,7 @@ class _Reading:
 
 
 class Downloads:
-    """`fetches`: those of other downloads, which these join."""
+    """Opens files and sends them to clients. Pass `fetches` to share chunk fetches with other downloads."""
 
     def __init__(self, parts: Parts, fetches: Fetches | None = None) -> None:
         self.fetches = fetches or Fetches(parts)
@@ -176,10 +177,12 @@ class Downloads:
     async def open(
         self, person: Person, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
     ) -> Opened:
-        """Find a part of a file, to be sent by `send`.
+        """Look up a byte range of a file, ready for `send`.
 
-        `version`: 0 for the newest; `length`: None for the rest of the file. No part extends past the file's end.
-        Raises: Missing, InvalidField, and as `Gate.admit`.
+        Use `version` 0 for the latest version, and `length` None for the rest of the file. The range never extends past
+        the end of the file.
+
+        Raises: Missing, InvalidField, and the same errors as `Gate.admit`.
         """
         for field, value in (("version", version), ("offset", offset), ("length", length)):
             if value is not None and value < 0:
@@ -195,11 +198,12 @@ class Downloads:
         return await self._db.read(dates.history, opened.reader, opened.file)
 
     async def send(self, opened: Opened, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
-        """Send the bytes in pieces to `write`, which returns when the client can take more.
+        """Send the bytes in pieces to `write`, which returns when the client is ready for more.
 
-        A client is not silent while `delivered_bytes()` grows, however long one piece takes.
-        Raises: DataLost (no good copy of a chunk exists), CopiesUnreachable, Missing (purged meanwhile), PeerSilent,
-            and what `access.check_download` raises.
+        A client doesn't time out while `delivered_bytes()` keeps increasing, however long a piece takes.
+
+        Raises: DataLost (a chunk has no good copy), CopiesUnreachable, Missing (purged during the download),
+        PeerSilent, and the same errors as `access.check_download`.
         """
         if not opened.length:
             return
@@ -224,7 +228,10 @@ class Downloads:
                     offset += len(data)
 
     async def small(self, opened: Opened) -> bytes | None:
-        """Return the bytes at once if a stalled client may hold as many anyway, else None. Raises: as `send`."""
+        """Return all the bytes if the file is no larger than a stalled client may hold anyway, otherwise None.
+
+        Raises: the same errors as `send`.
+        """
         file = opened.file
         piece = opened.first
         if piece is None or file.size_bytes > SLOW_PIECE_BYTES:
@@ -237,27 +244,27 @@ class Downloads:
         return content[opened.offset : opened.end]
 
     async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
-        """Do as `SmallDownloads.download`."""
+        """Download a batch of small files. See `SmallDownloads.download`."""
         return await self._batches.download(person, file_ids)
 
     async def piece(
         self, name: str, piece: Piece, priority: Priority | None = None, *, is_proof: bool = False
     ) -> bytes:
-        """Return one chunk of the file `name`, fetched as by `Fetches.hold`. Raises: DataLost, CopiesUnreachable."""
+        """Return one chunk of the file `name`, using `Fetches.hold`. Raises: DataLost, CopiesUnreachable."""
         with contextlib.closing(_Reading(self.fetches, name, piece, priority, is_proof)) as reading:
             return b"".join(await reading.read_all())
 
     async def read(self, chunks: Chunks, position: int) -> AsyncGenerator[tuple[Piece, Bytes]]:
-        """Yield the chunks from `position` on, in order. The caller must close the generator.
+        """Yield the chunks in order, starting at `position`. The caller must close the generator.
 
-        Raises: DataLost, CopiesUnreachable, Missing, and what `chunks.page` raises.
+        Raises: DataLost, CopiesUnreachable, Missing, and any error from `chunks.page`.
         """
         async with contextlib.aclosing(self._readings(chunks, position)) as readings:
             async for reading in readings:
                 yield reading.piece, await reading.read_all()
 
     async def pass_on(self, write: Write, piece: memoryview, delivered_bytes: Callable[[], int]) -> None:
-        """Send one piece as `send` does. Raises: PeerSilent."""
+        """Send a single piece in the same way as `send`. Raises: PeerSilent."""
         loop = asyncio.get_running_loop()
         timer: asyncio.TimerHandle
 
@@ -268,7 +275,7 @@ class Downloads:
             else:
                 silence.reschedule(loop.time())
 
-        # The first check waits until the buffers on the way to the client are full.
+        # Delay the first check until the buffers between the gateway and the client have filled up.
         timer = loop.call_later(MEMORY_S, check, -1)
         try:
             async with asyncio.timeout(None) as silence:
@@ -280,7 +287,7 @@ class Downloads:
         self._count(len(piece))
 
     async def _readings(self, chunks: Chunks, position: int) -> AsyncGenerator[_Reading]:
-        """Yield each chunk once its fetch has ended, and fetch some ahead."""
+        """Yield each chunk once its fetch has finished, and prefetch the next few."""
         ahead = collections.deque[_Reading]()
         at_once = MIN_AT_ONCE
         pieces = self._pieces(chunks, position)
@@ -294,7 +301,7 @@ class Downloads:
                         break
                     ahead.append(reading)
                     if upcoming := await anext(pieces, None):
-                        # This lets the fetch choose its node, so that the next fetch finds that node busy.
+                        # Let this fetch choose its node, so that the next fetch sees that node as busy.
                         await asyncio.sleep(0)
                 held = ahead[0].held
                 if held and not held.settled.is_set():
@@ -305,7 +312,8 @@ class Downloads:
                     if not held.settled.is_set():
                         continue
                 yield ahead[0]
-                # If the chunk has left the memory, the client is slower than the nodes, and needs no more read-ahead.
+                # If the chunk is no longer in memory, the client is slower than the nodes and doesn't need extra
+                # read-ahead.
                 if not (held and held.is_in_memory):
                     at_once = MIN_AT_ONCE
                 ahead.popleft().close()
@@ -315,13 +323,13 @@ class Downloads:
             await pieces.aclose()
 
     async def _pieces(self, chunks: Chunks, position: int) -> AsyncGenerator[Piece]:
-        """Yield the database's records of the chunks from `position` on, reading them in pages. Raises: Missing."""
+        """Yield the chunks' database records from `position` onwards, reading them in pages. Raises: Missing."""
         while position < chunks.count:
             page = await self._db.look(chunks.page, position - 1, min(PIECES_PER_QUERY, chunks.count - position))
             if not page:
                 raise Missing(what=chunks.name)
             for piece in page:
-                # A gap means that the file was purged meanwhile, and that its rows are being deleted.
+                # A gap means that the file was purged during the download and its rows are being deleted.
                 if piece.position != position:
                     raise Missing(what=chunks.name)
                 yield piece

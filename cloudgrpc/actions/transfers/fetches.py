@@ -1,7 +1,7 @@
-"""Fetch the chunks of downloads, verified and decrypted.
+"""Fetch, verify and decrypt chunks for downloads.
 
-A chunk comes from the gateway's read-through cache if it is there. Otherwise it comes from the first node that has an
-intact copy, and a second node is asked if the first one lags (a hedged request). Downloads that need the same chunk at
+A chunk comes from the gateway's read-through cache if possible. Otherwise it comes from the first node that has an
+intact copy, and a second node is tried if the first one lags (a hedged request). Downloads that need the same chunk at
 the same time share one fetch (request coalescing, also known as single flight).
 """
 
@@ -30,33 +30,36 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 
-    # This callback receives an encrypted chunk that has proved intact, and the node that delivered it.
+    # Called with an encrypted chunk that has been verified, and the node that delivered it.
     OnVerified = Callable[[Chunk, NodeStore], None]
 
 
 class Fetches:
-    """Starts fetches, and counts the downloads that read each one."""
+    """Starts fetches, and counts how many downloads are reading each one."""
 
     def __init__(self, parts: Parts) -> None:
         self._parts = parts
         self._db = parts.db
         self._nodes = parts.nodes
         self._cache = parts.cache
-        # Further downloads may join these fetches. The keys are chunk IDs.
+        # The fetches that other downloads can join, keyed by chunk ID.
         self._joinable: dict[str, HeldChunk] = {}
 
     async def hold(self, piece: Piece, priority: Priority | None, *, is_proof: bool, earlier: int) -> HeldChunk | None:
-        """Begin to fetch a chunk, or join a running fetch of it. The caller must `release` the result.
+        """Start fetching a chunk, or join a fetch in progress. The caller must `release` the result.
 
-        `priority` is the chunk's priority in the cache. With None, the chunk is cached only if its node is slow.
+        `priority` is the chunk's cache priority. If it's None, the chunk is only cached if its node is slow.
+
         `is_proof` means that the caller wants evidence that a node has the chunk, so neither the cache nor another
-        fetch may answer. `earlier` is the number of chunks that the caller already holds. If it holds any, this fetch
-        is a read-ahead, and the result is None when memory or the node's line cannot afford it now.
+        fetch can be used.
+
+        `earlier` is the number of chunks that the caller already holds. If it isn't zero, this fetch is a read-ahead,
+        and the result is None when there isn't enough spare memory or the node's connection is too busy.
         """
         is_cached = not is_proof and self._cache.priority_of(piece.chunk_id) is not None
         stores = [] if is_cached else await self._ranked(piece.holders, piece.length)
 
-        # No `await` may follow, or two downloads could both start the same fetch.
+        # Don't add an `await` below this point, or two downloads could start the same fetch.
         held = None if is_proof else self._joinable.get(piece.chunk_id)
         if held is None or held.is_gone:
             fetch = partial(self._from_nodes, piece) if is_proof else partial(self._through_cache, piece, priority)
@@ -69,7 +72,7 @@ class Fetches:
         return held
 
     def release(self, piece: Piece, held: HeldChunk) -> None:
-        """Note that one reader has finished with a chunk. After the last reader, free the chunk."""
+        """Record that a reader has finished with a chunk, and free the chunk if it was the last reader."""
         held.readers -= 1
         if held.readers:
             return
@@ -80,14 +83,14 @@ class Fetches:
     def _start(
         self, piece: Piece, fetch: Callable[[], Awaitable[Bytes]], stores: list[NodeStore], earlier: int
     ) -> HeldChunk | None:
-        """Start a fetch that will ask `stores` in this order. Return None for a read-ahead that must wait."""
+        """Start a fetch that will try `stores` in order. Return None for a read-ahead that has to wait."""
         lane = stores[0].line.inward if stores else None
         is_lagging = lane is not None and lane.is_slow and piece.length >= MEASURED_BYTES
         if not earlier:
             # The client needs this chunk next, so the fetch waits for memory instead of giving up.
             return HeldChunk(self._parts, piece.length, fetch, share=None, is_lagging=is_lagging)
 
-        # Reading far ahead on a congested line would make other downloads wait behind this one.
+        # Reading far ahead on a congested connection would make other downloads wait behind this one.
         if earlier > 1 and lane is not None and lane.expected_s() >= LAG_S:
             return None
         share = self._parts.budget.ahead(piece.length, is_lagging=is_lagging)
@@ -96,7 +99,7 @@ class Fetches:
         return HeldChunk(self._parts, piece.length, fetch, share, is_lagging=is_lagging)
 
     async def _through_cache(self, piece: Piece, priority: Priority | None) -> Bytes:
-        """Return the chunk from the cache. On a miss, fetch it from the nodes, and cache it if that is worthwhile."""
+        """Return the chunk from the cache. On a miss, fetch it from the nodes and cache it if that's worthwhile."""
         cached = await self._from_cache(piece, priority or Priority.CONTENT)
         if cached is not None:
             return cached
@@ -108,8 +111,8 @@ class Fetches:
         return await self._from_nodes(piece, cache_if_worthwhile)
 
     async def _from_cache(self, piece: Piece, priority: Priority) -> Bytes | None:
-        """Return the decrypted chunk if the cache has it intact, and raise its priority there to `priority`."""
-        # The cache holds only encrypted chunks.
+        """Return the decrypted chunk if the cache has an intact copy, and raise its priority to `priority`."""
+        # The cache only contains encrypted chunks.
         if not piece.seal:
             return None
         data = await self._cache.get(piece.chunk_id)
@@ -125,14 +128,14 @@ class Fetches:
         return plain
 
     async def _from_nodes(self, piece: Piece, on_verified: OnVerified = lambda *_: None) -> Bytes:
-        """Fetch the chunk from any node that holds it. Raises: NodeUnavailable, ChunkMissing, ChunkCorrupt."""
+        """Fetch the chunk from any node that stores it. Raises: NodeUnavailable, ChunkMissing, ChunkCorrupt."""
         try:
             return await self._fetch_from(piece.holders, piece, on_verified)
         except (NodeUnavailable, ChunkMissing, ChunkCorrupt) as error:
             return await self._fetch_from_new_holders(piece, error, on_verified)
 
     async def _fetch_from_new_holders(self, piece: Piece, first_error: CloudError, on_verified: OnVerified) -> Bytes:
-        """Fetch the chunk from nodes that received a copy after this download had looked its holders up."""
+        """Fetch the chunk from nodes that received a copy after this download looked up where it's stored."""
         tried = {holder.node_id for holder in piece.holders}
         holders_by_chunk = await self._db.read(copies.holders, [piece.chunk_id])
         untried = [holder for holder in holders_by_chunk[piece.chunk_id] if holder.node_id not in tried]
@@ -165,10 +168,10 @@ class Fetches:
         return await first_whole(stores, piece.chunk_id, start_reading, report_failure, is_slower)
 
     async def _ranked(self, holders: Iterable[Holder], length: int) -> list[NodeStore]:
-        """Return the holders in the order in which to ask them.
+        """Return the nodes that store a chunk, in the order they should be tried.
 
-        Offline nodes and bad copies come last. They stay in the list, because an offline node may still answer, and a
-        bad copy may be readable again.
+        Offline nodes and bad copies come last. They stay in the list because an offline node may still respond, and a
+        bad copy may have become readable again.
         """
         view = await self._nodes.view()
         known = [holder for holder in holders if holder.node_id in view]
@@ -177,18 +180,20 @@ class Fetches:
 
 
 async def _decrypted(piece: Piece, blameless: set[str], store: NodeStore, on_verified: OnVerified) -> Bytes:
-    """Return the plain bytes of a store's copy. Raises: ChunkCorrupt if it does not match or does not decrypt.
+    """Fetch a store's copy of the chunk and return the plaintext.
 
-    A client can upload bytes that do not decrypt. A store that has kept such bytes unchanged is not at fault, so this
-    function adds its name to `blameless`.
+    A client can upload bytes that can't be decrypted. A store that kept those bytes unchanged isn't at fault, so its
+    name is added to `blameless`.
+
+    Raises: ChunkCorrupt if the copy doesn't match or can't be decrypted.
     """
     if piece.seal is None:
         chunk = expected(await store.get(piece.chunk_id), piece.checksum)
         plain = memoryview(chunk.data)
         return [plain[start : start + PIECE_BYTES] for start in range(0, len(plain), PIECE_BYTES)]
 
-    # The authentication tag of the encryption detects damage more reliably than a checksum. Computing the checksum as
-    # well cost 2 % of a download's CPU time.
+    # The encryption's authentication tag detects damage more reliably than a checksum. Computing the checksum as well
+    # cost 2% of a download's CPU time.
     chunk = expected(await _fetch_unverified(piece, store), piece.checksum)
     try:
         pieces = await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
@@ -205,7 +210,7 @@ async def _fetch_unverified(piece: Piece, store: NodeStore) -> Chunk:
     if not (is_small and store.line.inward.is_slow):
         return await store.fetch(piece.chunk_id)
 
-    # On a slow line a small chunk goes by the call for batches, which overtakes the large chunks that wait there.
+    # On a slow connection, fetch a small chunk with the batch request, which overtakes the queued large chunks.
     (outcome,) = await store.fetch_each([piece.chunk_id])
     if isinstance(outcome, CloudError):
         raise outcome

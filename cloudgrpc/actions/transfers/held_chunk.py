@@ -1,8 +1,8 @@
 """Hold a fetched chunk until its readers have sent it to their clients.
 
-A slow client may need minutes for one chunk. Keeping the chunk in memory that long would starve other transfers, and
-dropping it would mean fetching it twice. So the chunk stays in memory for a moment, and then spills to a temporary file
-on the disk (a spool).
+A slow client can take minutes to receive one chunk. Keeping the chunk in memory that long would starve other transfers,
+and dropping it would mean fetching it twice. Instead, the chunk stays in memory briefly and then spills to a temporary
+file on disk (a spool).
 """
 
 from __future__ import annotations
@@ -22,31 +22,31 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.spool import Spool
     from cloudgrpc.system.turns import Share
 
-    # The content of a chunk, cut into pieces of PIECE_BYTES.
+    # A chunk's content, split into pieces of PIECE_BYTES.
     Bytes = Sequence[memoryview]
 
-# A chunk spills to the disk after this time at the latest.
+# The longest a chunk stays in memory before it spills to disk.
 MEMORY_S = 0.5
 
-# While other transfers wait for memory, a chunk already spills when nobody has read it for this time.
+# While other transfers are waiting for memory, a chunk spills early if no one has read it for this long.
 IDLE_S = 0.1
 
-# A chunk up to this size never spills. A slow client holds as many bytes outside the memory budget anyway.
+# Chunks up to this size never spill. A slow client holds this much outside the memory budget anyway.
 SMALL_BYTES = 256 << 10
 
 
 class HeldChunk:
     """Runs `fetch`, which returns a chunk of `length` bytes, and lets any number of readers read the result.
 
-    `share` is the memory that the caller has reserved for the chunk. With None, the fetch first waits for memory.
-    `is_lagging` says that the chunk comes from a slow node, for which the budget has a separate pool.
+    `share` is the memory that the caller has reserved for the chunk. If it's None, the fetch waits for memory first.
+    `is_lagging` means that the chunk comes from a slow node, which uses a separate pool in the budget.
     """
 
     def __init__(
         self, parts: Parts, length: int, fetch: Callable[[], Awaitable[Bytes]], share: Share | None, *, is_lagging: bool
     ) -> None:
         self.readers = 0
-        # This event is set when the chunk has arrived, or its fetch has failed.
+        # Set when the chunk has arrived or the fetch has failed.
         self.settled = asyncio.Event()
         self._budget = parts.budget
         self._spool_folder = parts.spool_folder
@@ -65,11 +65,14 @@ class HeldChunk:
 
     @property
     def is_gone(self) -> bool:
-        """Whether the fetch failed, or the chunk was dropped because neither the disk nor the memory could hold it."""
+        """Whether the fetch failed, or the chunk was dropped because there was no space on disk or in memory."""
         return self.settled.is_set() and not (self._pieces or self._spool)
 
     async def read(self, offset: int, max_bytes: int) -> memoryview | None:
-        """Return some bytes from `offset` on, or None if the chunk must be fetched again. Raises: as `fetch`."""
+        """Return some bytes starting at `offset`, or None if the chunk has to be fetched again.
+
+        Raises: the same errors as `fetch`.
+        """
         await self.settled.wait()
         if self._error:
             raise self._error
@@ -82,7 +85,7 @@ class HeldChunk:
                 data = await asyncio.to_thread(self._spool.read_at, offset, max_bytes)
                 if data:
                     return data
-        # The spool is missing or unreadable. Forgetting it makes `is_gone` true, so that nobody joins this chunk.
+        # The spool is missing or unreadable. Clearing it makes `is_gone` true, so that no new reader joins this chunk.
         self._spool = None
         return None
 
@@ -91,7 +94,7 @@ class HeldChunk:
         self._task.cancel()
         self._pieces = ()
         self._release_share()
-        # Closing a file writes its buffer, which fails on a full disk.
+        # Closing a file flushes its buffer, which fails if the disk is full.
         with suppress(OSError):
             self._files.close()
 
@@ -116,7 +119,7 @@ class HeldChunk:
             self._release_share()
 
     async def _wait_for_fast_readers(self) -> None:
-        """Wait for MEMORY_S, or less if nobody reads the chunk while other transfers need its memory."""
+        """Wait for MEMORY_S, or less if no one is reading the chunk and other transfers need its memory."""
         for _ in range(round(MEMORY_S / IDLE_S)):
             self._was_read = False
             await asyncio.sleep(IDLE_S)
@@ -125,7 +128,7 @@ class HeldChunk:
                 return
 
     async def _spill(self) -> None:
-        """Move the chunk to the disk. If the disk is full, keep the chunk in spare memory, or else drop it."""
+        """Move the chunk to disk. If the disk is full, keep it in spare memory if possible, or drop it."""
         with suppress(OSError, BodyTooLarge):
             spool = self._files.enter_context(spooled(self._spool_folder, MIN_RESERVE_BYTES))
             for piece in self._pieces:

@@ -1,4 +1,4 @@
-"""Choose the node to read a chunk from: the quickest first, and the next one too if that lags."""
+"""Choose which node to read a chunk from: the fastest first, and also the next one if the first lags."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.lanes import Lane
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-# Nodes that deliver within this time count as equally fast, and share the reads evenly.
+# Nodes that can deliver within this time are treated as equally fast, and share the reads evenly.
 ALIKE_S = 0.25
 
 LAG_S = 1.0
 
 
 def rank(nodes: Nodes, node: NodeState, length: int) -> tuple[bool, bool, bool, float, float]:
-    """Return the key by which the holders of this many bytes are sorted, the best first."""
+    """Return a sort key that puts the best node for reading `length` bytes first."""
     lane = nodes.store(node).line.inward
     expected_s = max(ALIKE_S, lane.expected_s(length) + nodes.round_trip_s(node.node_id))
     return not node.is_online, nodes.is_suspect(node.node_id), lane.has_lagged, expected_s, random.random()  # noqa: S311 - no secret
 
 
 class Reading:
-    """The read of `length` bytes that has just been started on `lane`."""
+    """A read of `length` bytes that has just started on `lane`."""
 
     def __init__(self, lane: Lane, length: int) -> None:
         self._lane = lane
@@ -35,7 +35,7 @@ class Reading:
         self._longest_s = lane.expected_s()
 
     def lags_behind(self, other: Lane) -> bool:
-        """Return whether it is worth asking another node as well. Among equally slow ones it is not."""
+        """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
         expected_s = self._lane.expected_s()
         self._longest_s = max(self._longest_s, expected_s)
         if clock.monotonic() - self._began_at > 2 * self._longest_s + LAG_S:

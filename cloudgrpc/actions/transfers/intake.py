@@ -1,8 +1,9 @@
 """Receive the bytes of one upload stream and store them on nodes, a few chunks at a time.
 
-A receipt is the database's record that a chunk is stored, and on which nodes.
+An acknowledgement is the database record that says a chunk is stored, and on which nodes. Each chunk goes through the
+steps below. Several acknowledgements are written in one transaction.
 
-chunk    compress -> seal -> checksum -> choose nodes -> send to all at once -> receipts     (several in a transaction)
+    compress -> encrypt -> checksum -> choose nodes -> send to all concurrently -> acknowledgements
 """
 
 from __future__ import annotations
@@ -44,14 +45,14 @@ if TYPE_CHECKING:
     from cloudgrpc.system.meters import Meters
     from cloudgrpc.system.turns import Share
 
-    # This function returns the next bytes, and no bytes at the end.
+    # Returns the next bytes, or an empty view at the end of the stream.
     Read = Callable[[], Awaitable[memoryview]]
 
-# How many chunk IDs an upload records in advance. This is more than the memory budget allows in flight, and more than
-# arrive between two writes of receipts.
+# The number of chunk IDs that an upload records in advance. It's more than the memory budget allows in flight, and more
+# than normally arrive between two writes of acknowledgements.
 IDS_AHEAD = 32
-# Shortest time between two writes of receipts. Writing each one separately cost 2 % of an upload's CPU time. If this
-# process dies before it writes a receipt, the client sends that chunk again.
+# The minimum time between writes of acknowledgements. Writing each one separately cost 2% of an upload's CPU time. If
+# this process dies before writing an acknowledgement, the client resends that chunk.
 RECEIPTS_EVERY_S = 0.3
 SPOOL_WAIT_S = 15.0
 EMPTY = memoryview(b"")
@@ -68,9 +69,9 @@ class Parts:
     cache: ChunkCache
     silence_s: float
     meters: Meters
-    # Arriving chunks wait in this folder if memory is short.
+    # The folder where incoming chunks wait when memory is short.
     spool_folder: Path
-    # A chunk waits at most this long for a place in that folder.
+    # The maximum time a chunk waits for a slot in the spool folder.
     spool_wait_s: float = SPOOL_WAIT_S
     may_compress: Callable[[], bool] = lambda: True
     gate: Gate = field(kw_only=True)
@@ -81,26 +82,26 @@ class ChunkRange:
     """The chunks of an upload that arrive in one stream."""
 
     upload_id: str
-    # This is the sender's account. For a guest, it is the account of the link's owner.
+    # The sender's account, or the link owner's account if the sender is a visitor.
     account_id: str
-    # This is the size of the whole file.
+    # The size of the whole file.
     size_bytes: int
     positions: range
     lease_us: int
-    # The chunks that have arrived are kept after a lost connection.
+    # Whether chunks that have already arrived are kept if the connection is lost.
     is_kept: bool
     wrong_size: type[BadInput]
-    # The sender is a visitor of one of the account's links.
+    # Whether the sender is a visitor using one of the account's links.
     is_guest: bool = False
-    # The bytes of the file before this offset are left out, even within the first chunk.
+    # The file offset where the range starts. Earlier bytes are excluded, even within the first chunk.
     start_bytes: int = 0
-    # A chunk is recorded under its position plus this number. `core.transfers.multipart` explains why.
+    # The number added to a chunk's position when it's recorded. `core.transfers.multipart` explains why.
     shift: int = 0
-    # The file may be far longer than `size_bytes`.
+    # Whether the file may turn out to be much larger than `size_bytes`.
     may_grow: bool = False
-    # The kind decides which chunks previews will read. `media.kind_of` defines the kinds.
+    # The media kind (see `media.kind_of`), which determines the chunks that preview generation will read.
     media_kind: str = ""
-    # These are the IDs from `plan` whose chunks were not admitted yet.
+    # The IDs from `plan` whose chunks haven't been admitted yet.
     unsent: set[str] = field(default_factory=set)
 
     @property
@@ -109,11 +110,14 @@ class ChunkRange:
 
     @property
     def suits_compression(self) -> bool:
-        """Whether the file is too short for tickets, with which clients derive a chunk's length from its size."""
+        """Whether the chunks can be compressed, which requires the file to be too small for tickets.
+
+        Clients that use tickets derive each chunk's length from the file size.
+        """
         return self.size_bytes <= DIRECT_BYTES and not self.may_grow
 
     def is_previewed(self, position: int) -> bool:
-        """Return whether the making of previews will read this chunk."""
+        """Return whether generating previews will read this chunk."""
         first, last = CHUNKS_READ.get(self.media_kind, (0, 0))
         return position < first or (not self.may_grow and position >= chunk_count(self.size_bytes) - last)
 
@@ -122,7 +126,7 @@ class ChunkRange:
         return max(0, min(positions.stop * CHUNK_BYTES, self.size_bytes) - start)
 
     def plan(self, positions: range | None = None) -> list[Planned]:
-        """Create IDs for the chunks at these positions, or else for the first IDS_AHEAD."""
+        """Create IDs for the chunks at these positions, or for the first IDS_AHEAD chunks by default."""
         positions = self.positions[:IDS_AHEAD] if positions is None else positions
         planned = [plan(position + self.shift) for position in positions]
         self.unsent.update(one.chunk_id for one in planned)
@@ -130,9 +134,10 @@ class ChunkRange:
 
 
 class ByteReader:
-    """Reads exact numbers of bytes from a client's messages.
+    """Reads an exact number of bytes at a time from a client's messages.
 
-    `silence_s`: how long the client may send nothing, unless it is a phone; `count`: called with each message's length.
+    `silence_s` is how long the client may go without sending anything, unless it's a phone. `count` is called with the
+    length of each message.
     """
 
     def __init__(
@@ -150,15 +155,15 @@ class ByteReader:
         self._wrong_size = wrong_size
         self._received = 0
         self._left = EMPTY
-        # This is true while the reader waits for the client.
+        # True while the reader is waiting for the client.
         self.is_waiting = False
 
     async def take(self, length: int) -> list[memoryview]:
-        """Return exactly `length` bytes, in the parts in which they arrived. Raises: `wrong_size`, PeerSilent."""
+        """Return exactly `length` bytes, split as they arrived. Raises: `wrong_size`, PeerSilent."""
         return [part async for part in self.parts(length)]
 
     async def parts(self, length: int) -> AsyncIterator[memoryview]:
-        """Yield what `take` returns, as it arrives."""
+        """Yield the same parts as `take`, as they arrive."""
         while length:
             if not self._left:
                 self._left = await self._next()
@@ -191,9 +196,9 @@ class ByteReader:
 class Intake:
     """Receives one range of chunks.
 
-    `planned`: the IDs that are already recorded for its first chunks; `seal`: encrypts the chunks, None to store them
-    unencrypted; `content`: the digest of all chunks before the range, which is continued, or None if no digest is
-    needed; `note`: called with the digest after each chunk.
+    `planned` contains the IDs already recorded for the first chunks. `seal` encrypts the chunks, or is None to store
+    them unencrypted. `content` is the running digest of all chunks before the range, which is continued here, or None
+    if no digest is needed. `note` is called with the digest after each chunk.
     """
 
     def __init__(
@@ -228,24 +233,24 @@ class Intake:
         self._planned: asyncio.Queue[Planned] = asyncio.Queue()
         for one in planned:
             self._planned.put_nowait(one)
-        # The receipts of these chunks are not recorded yet.
+        # The chunks whose acknowledgements haven't been recorded yet.
         self.unwritten: list[Stored] = []
-        # When receipts may be written next, by the event loop's clock. If the range has only one chunk, the caller
-        # writes its receipt.
+        # The earliest time for the next write of acknowledgements, on the event loop's clock. If the range has only one
+        # chunk, the caller writes its acknowledgement.
         self._write_after = 0.0 if len(chunk_range.positions) > 1 else math.inf
-        # This many chunks are being stored on nodes.
+        # The number of chunks currently being sent to nodes.
         self._at_nodes = 0
         self._is_write_waiting = False
-        # Once all chunks have arrived, the caller writes the remaining receipts.
+        # Once all chunks have arrived, the caller writes the remaining acknowledgements.
         self._has_all = False
         self._write_now = asyncio.Event()
-        # This is the smallest quorum that any chunk had.
+        # The smallest quorum used for any chunk.
         self.quorum = parts.nodes.settings.write_quorum
 
     async def run(self) -> None:
-        """Receive all chunks of the range and store them on nodes.
+        """Receive all chunks in the range and store them on nodes.
 
-        Raises: `wrong_size` of the range, PeerSilent, TooManySlow, UploadEnded, and what `Storing` raises.
+        Raises: the range's `wrong_size` error, PeerSilent, TooManySlow, UploadEnded, and any error from `Storing`.
         """
         renewing = asyncio.create_task(self._keep_lease())
         try:
@@ -254,7 +259,7 @@ class Intake:
                     await self._receive_all(sending)
                 except BaseException:
                     if self._range.is_kept:
-                        # Let tasks that were just created start. Once started, they store their chunk even if they are
+                        # Give newly created tasks a chance to start. Once started, they store their chunk even if
                         # cancelled.
                         await asyncio.sleep(0)
                     raise
@@ -264,16 +269,16 @@ class Intake:
             renewing.cancel()
 
     async def _keep_lease(self) -> None:
-        """Renew the lease while the upload waits for nodes or memory, which may take longer than a lease lasts."""
+        """Keep renewing the lease while the upload waits for nodes or memory, which can outlast a lease."""
         while True:
             await asyncio.sleep(self._range.lease_us / 3_000_000)
             if self._at_nodes or not self._reader.is_waiting:
-                # A failure needs no report here, because recording the next receipt meets it, too.
+                # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
                 with suppress(CloudError):
                     await self._db.run(uploads.receive, self._range.upload_id, [], [], self._range.lease_us)
 
     async def run_alone(self) -> None:
-        """Do the same as `run`, but also record the first IDs and the last receipts, even after an error."""
+        """Run like `run`, but also record the first IDs and the last acknowledgements, even after an error."""
         try:
             await self._db.run(uploads.receive, self._range.upload_id, [], self._first, self._range.lease_us)
             await self.run()
@@ -282,7 +287,7 @@ class Intake:
                 try:
                     await self._write_down([])
                 finally:
-                    # The unsent IDs are forgotten even if the call was cancelled meanwhile.
+                    # Delete the unsent IDs even if the request has been cancelled in the meantime.
                     await self._db.run(unused.forget_unsent, sorted(self._range.unsent))
             raise
         await self._write_down([])
@@ -307,7 +312,7 @@ class Intake:
         self._write_now.set()
 
     def _arriving(self, length: int) -> ArrivingChunk:
-        """Prepare to receive one chunk. The visitors of an account's links share a budget apart from its own."""
+        """Prepare to receive one chunk. Visitors to an account's links share a budget separate from the owner's."""
         parts = self._parts
         account_id = self._range.account_id
         is_guest = self._range.is_guest
@@ -322,7 +327,7 @@ class Intake:
         )
 
     async def _admitted(self, planned: Planned, length: int) -> AsyncIterator[memoryview]:
-        """Yield a chunk's bytes, and end once it may be stored."""
+        """Yield a chunk's bytes, then wait until the chunk is allowed to be stored."""
         async for part in self._reader.parts(length):
             yield part
         if not await self._storing.admit({planned.chunk_id: length}):
@@ -330,9 +335,9 @@ class Intake:
         self._range.unsent.remove(planned.chunk_id)
 
     async def _prepare(self, planned: Planned, length: int, parts: list[memoryview]) -> Chunk:
-        """Add a chunk to the file's digest and seal it, on another thread unless it is small.
+        """Add a chunk to the file's digest and encrypt it, in another thread unless the chunk is small.
 
-        An encrypted chunk that previews will read also goes into the gateway's cache, which saves fetching it back from
+        An encrypted chunk that's needed for previews is also put in the gateway's cache, to avoid fetching it back from
         a node.
         """
         if length < INLINE_BYTES:
@@ -352,7 +357,7 @@ class Intake:
         return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
 
     async def _send(self, chunk: Chunk, length: int, share: Share) -> None:
-        """Store a chunk on nodes and release its memory. If it is time, write the receipts and plan further IDs."""
+        """Store a chunk on nodes and release its memory. When due, write acknowledgements and plan more IDs."""
         storing = self._store(chunk, length)
         with share, self._parts.budget.making_way(share):
             await (_run_to_end(storing) if self._range.is_kept else storing)
@@ -373,9 +378,9 @@ class Intake:
             self._planned.put_nowait(one)
 
     async def _is_time_to_write(self) -> bool:
-        """Wait until receipts may be written again, and return whether the calling task must write them.
+        """Wait until acknowledgements can be written again, and return whether this task must write them.
 
-        One waiting task writes the receipts of all chunks that are stored meanwhile.
+        A single waiting task writes the acknowledgements for all chunks stored in the meantime.
         """
         if asyncio.get_running_loop().time() >= self._write_after:
             return True
@@ -387,7 +392,10 @@ class Intake:
         return not self._has_all
 
     async def _store(self, chunk: Chunk, length: int) -> None:
-        """Store a chunk on nodes, and queue its receipt. `length` is its size before compression and encryption."""
+        """Store a chunk on nodes and queue its acknowledgement.
+
+        `length` is the chunk's size before compression and encryption.
+        """
         self._at_nodes += 1
         try:
             copies = await self._storing.store(chunk)
@@ -403,7 +411,7 @@ def plan(position: int) -> Planned:
 
 
 async def _run_to_end(work: Coroutine[Any, Any, None]) -> None:
-    """Run the work to its end, and raise a cancellation only then."""
+    """Run `work` to completion, delaying any cancellation until it has finished."""
     task = asyncio.ensure_future(work)
     try:
         await shielded(task)
@@ -413,6 +421,6 @@ async def _run_to_end(work: Coroutine[Any, Any, None]) -> None:
 
 
 def _first_error(group: BaseExceptionGroup[BaseException]) -> BaseException:
-    """Return the first error. The other tasks were cancelled because of it."""
+    """Return the first error, which caused the other tasks to be cancelled."""
     error = group.exceptions[0]
     return _first_error(error) if isinstance(error, BaseExceptionGroup) else error

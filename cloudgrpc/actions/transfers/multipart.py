@@ -1,11 +1,11 @@
-"""Uploads in parts of any size and order, for any protocol. Every step may go through another gateway.
+"""Multipart uploads for any protocol, with parts of any size in any order. Each step can use a different gateway.
 
-begin    open the upload under a name, and reserve its size if that is known       (transaction)
-put      reserve the part's size, store it on nodes, replace an earlier one        (transactions, see `intake`)
-finish   put together the chunks that are not ready, verify, commit                (transactions)
-cancel   abandon the upload; upkeep does so after days without progress            (transaction)
+    begin   open the upload under a name, and reserve its size if known         (transaction)
+    put     reserve the part's size, store it on nodes, replace an earlier one  (transactions, see `intake`)
+    finish  assemble the chunks that aren't ready, verify, commit               (transactions)
+    cancel  abort the upload; maintenance does so after days without progress   (transaction)
 
-If the parts came in order through this gateway, `finish` reads at most one chunk of them again.
+If the parts arrived in order through this gateway, `finish` reads back at most one of their chunks.
 """
 
 from __future__ import annotations
@@ -50,18 +50,20 @@ class MultipartUploads:
         self._sessions = sessions
         self._downloads = downloads
         self._limits = limits_of(settings)
-        # This holds the running digests of uploads in memory, so that finishing need not read all chunks again.
+        # The running digests of uploads, kept in memory so that finishing doesn't have to read all the chunks back.
         self._contents = Contents()
 
     async def begin(self, name: str, request: UploadRequest) -> None:
-        """Open an upload, unless it is open already. Raises: as `multipart.begin`.
+        """Open an upload, unless it's already open.
 
-        The request says whose quota the parts use. Its size is 0 if it is unknown.
+        The request determines whose quota the parts use. Its size is 0 if unknown.
+
+        Raises: the same errors as `multipart.begin`.
         """
         await self._db.run(multipart.begin, name, request, self._sessions.lease_us, self._limits)
 
     async def find(self, person: Person, name: str) -> Multipart:
-        """Return an upload, also a finished one. Raises: UploadUnknown."""
+        """Return an upload, even if it has finished. Raises: UploadUnknown."""
         return await self._db.read(multipart.find, person, name)
 
     async def find_open(self, person: Person, name: str) -> Multipart:
@@ -74,16 +76,16 @@ class MultipartUploads:
     async def put(
         self, person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, read: Read
     ) -> None:
-        """Store a part. After an error nothing of it is kept, and an earlier part of this number stays.
+        """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
 
-        Raises: UploadSizeWrong, and what `multipart.begin_part` and `Intake.run` raise.
+        Raises: UploadSizeWrong, and any error from `multipart.begin_part` or `Intake.run`.
         """
         run = self._db.run
         keep = self._limits.keep_versions
         part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
         try:
             async with self._ending_if_lost(upload):
-                # The lead is a stored chunk whose bytes are put before the part's own, to begin its first chunk.
+                # `lead` is a stored chunk whose bytes are prepended to the part, forming the start of its first chunk.
                 if lead:
                     read = _chained(self._reader(upload, [(lead, Cut(0, 0, lead.length))]), read)
                 await self._store(
@@ -96,9 +98,9 @@ class MultipartUploads:
         await run(multipart.end_part, person, upload.upload_id, part, is_whole=True, keep=keep)
 
     async def assemble(self, upload: Multipart, parts: Sequence[Part], request: UploadRequest) -> Content:
-        """Prepare the file that consists of these parts for `finish`. A call that is cut off leaves less to do.
+        """Assemble the parts into a file, ready for `finish`. An interrupted call leaves less work for the next.
 
-        Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (nothing of the upload is kept).
+        Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (the whole upload is discarded).
         """
         layout = await self._db.run(multipart.lay_out, upload, parts, await self._sessions.quorum())
         stated = request.stated_checksums or ()
@@ -126,7 +128,10 @@ class MultipartUploads:
     async def finish(
         self, upload: Multipart, parts: Sequence[Part], request: UploadRequest, content: Content
     ) -> Answer:
-        """Commit what `assemble` has prepared. After an error the parts stay. Raises: as `multipart.finish`."""
+        """Commit the file that `assemble` prepared. The parts are kept if this fails.
+
+        Raises: the same errors as `multipart.finish`.
+        """
         answer = await self._db.run(
             multipart.finish,
             upload,
@@ -137,12 +142,12 @@ class MultipartUploads:
             lease_us=self._sessions.lease_us,
             limits=self._limits,
         )
-        # The running digests are dropped only after success, because a retry needs them.
+        # Only drop the running digests on success, because a retry needs them.
         self._contents.forget(upload.upload_id)
         return answer
 
     async def set_aside(self, upload: Multipart, refused_part_bytes: int) -> None:
-        """Drop the parts of an upload that exceeds the quota, and let it begin again only when enough is free."""
+        """Drop the parts of an upload that exceeds the quota, and block a restart until there's enough space."""
         await self._db.run(multipart.set_aside, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
         self._contents.forget(upload.upload_id)
 
@@ -151,7 +156,7 @@ class MultipartUploads:
         self._contents.forget(upload.upload_id)
 
     def _content_before(self, upload: Multipart, part: Part) -> Content | None:
-        """Return the digest that the part's chunks continue, if it is known."""
+        """Return the running digest up to the part's first chunk, if it's known."""
         if not part.size_bytes:
             return None
         content = self._contents.take_up(upload.upload_id, part.positions.start)
@@ -162,10 +167,10 @@ class MultipartUploads:
     async def _store(
         self, person: Person, upload: Multipart, part: Part, positions: range, read: Read, *, content: Content | None
     ) -> None:
-        """Store the chunks of a part at these positions of the file, from the bytes that `read` returns.
+        """Store a part's chunks at these positions in the file, using the bytes from `read`.
 
-        The database records them under the part's own slots, which `shift` maps to. `content` is the running digest
-        that they continue, or None if it is not known.
+        The database records the chunks under the part's own slots; `shift` maps positions to slots. `content` is the
+        running digest to continue, or None if it isn't known.
         """
         shift = part.first_slot - part.positions.start
         chunk_range = ChunkRange(
@@ -179,7 +184,7 @@ class MultipartUploads:
             start_bytes=part.start_bytes - part.lead_bytes,
             shift=shift,
             may_grow=part.number != multipart.JOINED and not 0 < upload.announced_bytes <= DIRECT_BYTES,
-            # The kind decides which chunks previews will read. Without a MIME type, the name alone gives it.
+            # The kind determines which chunks previews will read. There's no MIME type, so it's based on the name.
             media_kind=kind_of(upload.name, ""),
         )
         read = rechecked(self._db, person, upload.parent_id, self._unless_dropped(upload, part, read))
@@ -188,9 +193,11 @@ class MultipartUploads:
         await Intake(self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note).run_alone()
 
     def _unless_dropped(self, upload: Multipart, part: Part, read: Read) -> Read:
-        """Return a `read` that first checks the part. `Intake` has recorded its first chunks by then.
+        """Wrap `read` so that its first call checks that the part hasn't been dropped.
 
-        A later drop discards these and so stops it. After an earlier one, they would be stored outside the quota.
+        By then, `Intake` has recorded the part's first chunks. Dropping the part later discards those chunks, which
+        stops `Intake`. But if the part was dropped earlier, the chunks would be stored without counting against the
+        quota.
         """
         is_checked = False
 
@@ -213,7 +220,10 @@ class MultipartUploads:
                 self._contents.note(upload.upload_id, content)
 
     def _reader(self, upload: Multipart, cuts: Iterable[tuple[Piece, Cut]]) -> Read:
-        """Return a `read` for these bytes of stored chunks. It fetches each only when `Intake` has memory for it."""
+        """Return a `read` function for these slices of stored chunks.
+
+        Each chunk is only fetched when `Intake` has memory for it.
+        """
         left = iter(cuts)
 
         async def read() -> memoryview:
@@ -226,7 +236,10 @@ class MultipartUploads:
 
     @contextlib.asynccontextmanager
     async def _ending_if_lost(self, upload: Multipart) -> AsyncIterator[None]:
-        """End an upload that has lost a chunk. Some clients would not notice a missing part, and append to the rest."""
+        """Abort the upload if it has lost a chunk.
+
+        Some clients wouldn't notice that a part is missing, and would keep appending to the remaining parts.
+        """
         try:
             yield
         except DataLost as error:

@@ -1,4 +1,7 @@
-"""Receive a resumable upload in order, in parts of any length. Whole chunks go to nodes, and the rest to its tail."""
+"""Receive a resumable upload sequentially, in parts of any length.
+
+Complete chunks go to nodes, and the remaining bytes go to the upload's tail.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_sessions import Session
     from cloudgrpc.meta.transfers.upload_tails import Progress
 
-# One transaction stores this many bytes of a tail. They are in memory outside the budget.
+# The number of tail bytes stored per transaction. They're held in memory outside the budget.
 BATCH_BYTES = 256 << 10
 
 
@@ -33,17 +36,19 @@ class OrderedUploads:
         await self._db.run(upload_tails.describe, upload_id, metadata)
 
     async def find(self, person: Person, upload_id: str) -> Progress:
-        """Raises: as `UploadSessions.find`."""
+        """Return an upload's progress. Raises: the same errors as `UploadSessions.find`."""
         return await self._db.read(upload_tails.progress, person, upload_id, await self.sessions.quorum())
 
     async def put(self, person: Person, session: Session, offset: int, length: int | None, read: Read) -> Progress:
-        """Store a part that begins at `offset`, and return how far the upload is stored then.
+        """Store a part that starts at `offset`, and return the upload's new progress.
 
-        `length`: None if unknown. `read` must end with the file, and raise an error if the connection breaks.
-        Raises: UploadMoved, TooManySlow, and what `UploadSessions.put` raises.
+        `length` is None if unknown. `read` must not go past the end of the file, and must raise an error if the
+        connection is lost.
+
+        Raises: UploadMoved, TooManySlow, and any error from `UploadSessions.put`.
         """
         part = _Part(read, offset, self._silence_s)
-        # Peeking finds the length of a short part, which should not cost a read of the whole tail.
+        # Peek to find the length of a short part, so that it doesn't require reading the whole tail.
         if length is None:
             first = await part.peek(BATCH_BYTES)
             length = first if first < BATCH_BYTES else None
@@ -59,18 +64,18 @@ class OrderedUploads:
         try:
             await self._put_tail(person, session, part)
         except (UploadMoved, TooManySlow):
-            # If the upload has advanced, the error is dropped, and the client continues at the new offset.
+            # Ignore the error if the upload has advanced. The client will continue from the new offset.
             if (await self.find(person, session.upload_id)).offset <= offset:
                 raise
         return await self.find(person, session.upload_id)
 
     async def _put_chunks(self, person: Person, session: Session, part: _Part, end: int) -> None:
-        """Store whole chunks up to the offset `end`. The first one begins with the tail that earlier parts left."""
+        """Store complete chunks up to offset `end`. The first chunk starts with the tail left by earlier parts."""
         first, tail_bytes = divmod(part.offset, CHUNK_BYTES)
 
         async def read() -> memoryview:
             nonlocal tail_bytes
-            # The tail is read only now, when the chunk has its share of the memory budget.
+            # Don't read the tail until now, when the chunk has its share of the memory budget.
             if tail_bytes:
                 tail_bytes = 0
                 return memoryview(await self._db.read(upload_tails.read, session, first * CHUNK_BYTES, part.offset))
@@ -79,7 +84,7 @@ class OrderedUploads:
         await self.sessions.put(person, session.upload_id, first, chunk_count(end) - first, read)
 
     async def _put_tail(self, person: Person, session: Session, part: _Part) -> None:
-        """Append the rest of a part to the upload's tail, where the database keeps bytes that fill no chunk yet."""
+        """Append the rest of a part to the upload's tail, where the database keeps an incomplete chunk's bytes."""
         read = rechecked(self._db, person, session.parent_id, part.read_batch)
         while data := bytes(await read()):
             quorum = await self.sessions.quorum()
@@ -96,18 +101,21 @@ class OrderedUploads:
 
 
 class _Part:
-    """The bytes of one request. `offset`: of the next one in the file."""
+    """The body of one request. `offset` is the file offset of the next byte to be read."""
 
     def __init__(self, read: Read, offset: int, silence_s: float) -> None:
         self.offset = offset
         self._read = read
         self._silence_s = silence_s
         self._ahead = deque[memoryview]()
-        # These bytes were read since the last whole chunk.
+        # The bytes read since the last complete chunk.
         self._of_chunk: list[memoryview] = []
 
     async def peek(self, length: int) -> int:
-        """Wait until `length` bytes are there, and return how many are. Fewer mean the end. Raises: PeerSilent."""
+        """Wait until `length` bytes are buffered, and return how many are. Fewer means the stream has ended.
+
+        Raises: PeerSilent.
+        """
         present = sum(map(len, self._ahead))
         try:
             while present < length:
@@ -121,7 +129,7 @@ class _Part:
         return present
 
     async def read(self, max_bytes: int) -> memoryview:
-        """Return the next bytes of one chunk, or none at the end."""
+        """Return the next bytes without crossing a chunk boundary, or an empty view at the end."""
         if not self._ahead and not await self.peek(1):
             return EMPTY
         data = self._take(min(max_bytes, CHUNK_BYTES - self.offset % CHUNK_BYTES))
@@ -138,7 +146,7 @@ class _Part:
         return memoryview(batch)
 
     def rewind(self) -> None:
-        """Give back what `read` has returned of a chunk that remained incomplete."""
+        """Put back the bytes that `read` returned for an incomplete chunk."""
         self.offset -= sum(map(len, self._of_chunk))
         self._ahead.extendleft(reversed(self._of_chunk))
         self._of_chunk.clear()

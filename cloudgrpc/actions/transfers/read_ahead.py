@@ -1,7 +1,7 @@
-"""Fetch small chunks in batches for clients that copy a folder file by file, as those of WebDAV do.
+"""Prefetch small chunks in batches for clients that copy a folder one file at a time, as WebDAV clients do.
 
-A call to a node costs more than the rest of such a request. Only chunks are kept, as nodes store them, and a chunk
-never changes. Each request still looks up its own file, permission and key.
+The call to a node costs more than the rest of such a request. Only chunks are kept, exactly as nodes store them, and
+chunks never change. Each request still looks up its own file, permissions and key.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 
 FILE_BYTES = BATCH_BYTES // BATCH_FILES
 
-# With these two limits, the chunks that are read ahead take at most 40 MiB.
+# Together, these two limits keep prefetched chunks to at most 40 MiB.
 FOLDERS = 16
 CHUNKS_OF_FOLDER = BATCH_FILES + 16
 KEPT_S = 2.0
 
-# The wait is short, because a frozen node must not hold up the files that are on other nodes.
+# Kept short, because an unresponsive node must not delay files that are stored on other nodes.
 PATIENCE_S = 0.3
 
-# Each read allows this many chunks to be fetched ahead. That limits the waste for a client that reads in another order.
+# The number of prefetched chunks that each read earns. This limits waste when a client reads in a different order.
 CREDIT_PER_READ = 3
 
 MIN_CREDIT = 4 * CREDIT_PER_READ
@@ -40,7 +40,7 @@ MIN_CREDIT = 4 * CREDIT_PER_READ
 @dataclass
 class _Folder:
     credit: int = 0
-    # The keys are chunk IDs, the oldest first.
+    # Keyed by chunk ID, oldest first.
     chunks: dict[str, bytes] = field(default_factory=dict)
     fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -52,7 +52,7 @@ class ReadAhead:
         self._folders: dict[str, _Folder] = {}
 
     async def content(self, file: File, piece: Piece) -> bytes | None:
-        """Return a file's verified content, or None if the caller must fetch it. `piece`: its first chunk."""
+        """Return a file's verified content, or None if the caller must fetch it. `piece` is its first chunk."""
         if file.size_bytes > FILE_BYTES or not file.parent_id:
             return None
         folder = self._folder(file.parent_id)

@@ -1,6 +1,6 @@
-"""Tell from the metadata alone whether a version can be read, before background work begins to download it.
+"""Use only metadata to check that a version is readable, before background work starts downloading it.
 
-Without this check, each attempt would download all the chunks before an unreadable one in vain.
+Without this check, every attempt would needlessly download all the chunks before the unreadable one.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 
 CHUNKS_PER_QUERY = 256
 
-# A query for at most this many chunks is short enough for `Database.look`.
+# The largest number of chunks for which the query is quick enough for `Database.look`.
 FEW_CHUNKS = 32
 
 
 async def check_readable(parts: Parts, name: str, version_id: str, *, offset: int = 0, length: int) -> None:
-    """Check that online nodes have good copies of these bytes of the file `name`.
+    """Check that online nodes have good copies of this byte range of the file `name`.
 
     Raises: CopiesUnreachable, DataLost.
     """
@@ -39,7 +39,7 @@ async def check_readable(parts: Parts, name: str, version_id: str, *, offset: in
 def _check_holders(name: str, piece: Piece, online_ids: set[str]) -> None:
     if any(holder.is_good and holder.node_id in online_ids for holder in piece.holders):
         return
-    # Even a copy that counts as bad may turn out to be readable when its node is back.
+    # Even a copy that's marked as bad may turn out to be readable when its node comes back online.
     if any(holder.node_id not in online_ids for holder in piece.holders):
         raise CopiesUnreachable(name=name)
     raise DataLost(name=name)

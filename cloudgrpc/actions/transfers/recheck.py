@@ -1,4 +1,4 @@
-"""Stop a running transfer soon after its session, access key, share or link has ended, on whichever gateway."""
+"""Stop a running transfer soon after its session, access key, share or link is revoked or expires, on any gateway."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ RECHECK_BYTES = 24 << 20
 
 
 class Recheck:
-    """Repeats a check of `meta.transfers.access` after RECHECK_S or RECHECK_BYTES, whichever passes first."""
+    """Repeats a check from `meta.transfers.access` every RECHECK_S or RECHECK_BYTES, whichever comes first."""
 
     def __init__(self, database: Database, check: Callable[[], None]) -> None:
         self._db = database
@@ -29,7 +29,7 @@ class Recheck:
         self._passed_bytes = 0
 
     async def admit(self, length: int) -> None:
-        """Let the next `length` bytes pass. Raises: what the check raises."""
+        """Count the next `length` bytes, and repeat the check if it's due. Raises: any error from the check."""
         self._passed_bytes += length
         if self._passed_bytes >= RECHECK_BYTES or clock.monotonic() - self._checked_at >= RECHECK_S:
             await self._db.look(self._check)
@@ -38,7 +38,7 @@ class Recheck:
 
 
 def rechecked(database: Database, person: Person, parent_id: str, read: Read) -> Read:
-    """Return a `read` that raises what `access.check_upload` does, once the person may no longer write there."""
+    """Wrap `read` to raise the error from `access.check_upload` once the user loses write access."""
     recheck = Recheck(database, partial(access.check_upload, person, parent_id))
 
     async def checked() -> memoryview:

@@ -1,7 +1,7 @@
-"""Report the uploads that a full drive has refused to the detection of mass changes.
+"""Report uploads that were rejected by a full drive to mass change detection.
 
-Ransomware on a full drive overwrites only a few files before the protection stops it, so its refusals have to count.
-They are recorded in a transaction of their own, because the refused one is rolled back.
+On a full drive, ransomware can only overwrite a few files before the protection stops it, so its rejected uploads have
+to count too. They're recorded in a separate transaction, because the rejected upload's transaction is rolled back.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 
 async def note(database: Database, outcomes: Iterable[tuple[UploadRequest, object]]) -> None:
-    """Record those uploads of devices whose outcome is that they lacked storage."""
+    """Record the uploads from devices that were rejected for exceeding the quota."""
     refused = [request for request, outcome in outcomes if isinstance(outcome, QuotaExceeded) and _counts(request)]
     if refused:
         await database.run(_note_all, refused)
 
 
 def _counts(request: UploadRequest) -> bool:
-    # The refusals of a sync app are recorded as its missing files already.
+    # A sync app's rejected uploads are already recorded as its missing files.
     is_sync_app = request.person.key is not None and request.person.key.is_for_device
     return bool(tree.device_id_of(request.person)) and not is_sync_app
 

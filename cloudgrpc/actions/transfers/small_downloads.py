@@ -1,4 +1,4 @@
-"""Download many small files with one message: one transaction finds them, and each node is asked once."""
+"""Download many small files in one message, using one transaction to find them and one request per node."""
 
 from __future__ import annotations
 
@@ -35,16 +35,18 @@ class SmallDownloads:
         self._count_out = parts.meters.transferred_bytes.labels("out").inc
 
     async def download(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
-        """Return files with their verified contents. Raises: Missing, MasterKeyMissing, KeyDamaged, as `Gate`.
+        """Return files with their verified contents.
 
-        Files that do not fit, have no good copy within reach or were taken down are left to `Downloads`, which tries
-        harder or says why.
+        Files that don't fit, have no reachable good copy or have been taken down are left to `Downloads`, which tries
+        harder or reports the reason.
+
+        Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `Gate`.
         """
         found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
         payers = await self._gate.admit_all(person, [file for file, _ in found])
         admitted = [(file, piece) for file, piece in found if file.file_id in payers]
 
-        # A small file has one chunk, and an empty file has none. Other visitors of a link will want the same chunks.
+        # A small file has one chunk, and an empty file has none. Other visitors to a link will want the same chunks.
         pieces = [piece for _, piece in admitted if piece]
         contents = await self._contents(pieces, is_kept=isinstance(person, Guest))
 
@@ -58,17 +60,17 @@ class SmallDownloads:
         return delivered
 
     async def fetch(self, pieces: Sequence[Piece]) -> dict[str, bytes]:
-        """Return the stored bytes of a batch of chunks by their IDs. Those without a good copy in reach are missing."""
+        """Return the stored bytes of a batch of chunks by ID, omitting chunks with no reachable good copy."""
         with await self._budget.to_send(sum(piece.length for piece in pieces)):
             return await self._fetch({piece.chunk_id: piece for piece in pieces}.values())
 
     async def _contents(self, pieces: Sequence[Piece], *, is_kept: bool) -> dict[str, bytes | None]:
-        """Return the plain bytes of chunks from the cache or else from nodes. `is_kept`: put them into the cache."""
+        """Return the chunks' plaintext from the cache or from nodes. With `is_kept`, cache the fetched chunks."""
         contents = {one.chunk_id: content_of(one, await self._cache.get(one.chunk_id)) for one in pieces if one.seal}
         missing = [piece for piece in pieces if contents.get(piece.chunk_id) is None]
         chunks = await self.fetch(missing) if missing else {}
         for piece in missing:
-            # If the cache has the chunk, it is damaged there.
+            # If the chunk is in the cache, the cached copy is damaged.
             self._cache.discard(piece.chunk_id)
             contents[piece.chunk_id] = content_of(piece, chunks.get(piece.chunk_id))
             if is_kept and piece.seal and contents[piece.chunk_id]:
@@ -76,9 +78,9 @@ class SmallDownloads:
         return contents
 
     async def _fetch(self, pieces: Collection[Piece]) -> dict[str, bytes]:
-        """Fetch chunks in rounds. Each round asks for every missing chunk at its best holder that was not tried yet."""
+        """Fetch chunks in rounds, each time requesting every missing chunk from its best untried node."""
         view = await self._nodes.view()
-        # One order for the whole batch keeps the number of calls low, and its randomness spreads the batches.
+        # Using one node order for the whole batch minimises requests, and its randomness spreads batches across nodes.
         online = [node_id for node_id, node in view.items() if node.is_online]
         length = sum(piece.length for piece in pieces)
         order = sorted(online, key=lambda node_id: holders.rank(self._nodes, view[node_id], length))
@@ -93,15 +95,16 @@ class SmallDownloads:
             calls = [self._fetch_from(self._nodes.store(view[node_id]), wanted) for node_id, wanted in requests.items()]
             for fetched in await asyncio.gather(*calls):
                 contents |= fetched
-            # Nodes that have just failed move to the end.
+            # Move nodes that have just failed to the end.
             order.sort(key=self._nodes.is_suspect)
             missing = [piece for piece in missing if piece.chunk_id not in contents]
         return contents
 
     async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
-        """Fetch chunks from one node in one call, and return the stored bytes of the intact ones by chunk ID.
+        """Fetch chunks from one node in one request, and return the intact chunks' stored bytes by chunk ID.
 
-        A failure is reported against the node instead of raised, and its chunks are missing from the result.
+        Failures are reported against the node instead of being raised, and the affected chunks are omitted from the
+        result.
         """
         try:
             length = sum(piece.length for piece in pieces)
@@ -120,7 +123,7 @@ class SmallDownloads:
 
 
 def _next_requests(pieces: list[Piece], untried: dict[str, set[str]], order: list[str]) -> dict[str, list[Piece]]:
-    """Group the pieces by the first node in `order` that is an untried holder, and remove that node from `untried`."""
+    """Group the chunks by their first untried node in `order`, and remove that node from `untried`."""
     requests = defaultdict(list)
     for piece in pieces:
         candidates = untried[piece.chunk_id]
@@ -149,7 +152,7 @@ def _verified(piece: Piece, outcome: Chunk | CloudError) -> bytes:
 
 
 def content_of(piece: Piece, stored: bytes | memoryview | None) -> bytes | None:
-    """Decrypt a file's only chunk. Return None for bytes that do not decrypt, which a client can upload."""
+    """Decrypt a file's only chunk. Return None if that fails, as clients can upload undecryptable bytes."""
     seal = piece.seal
     if stored is None or seal is None:
         return None if stored is None else bytes(stored)

@@ -1,9 +1,9 @@
-"""Upload many small files with one message. All of them go through the steps of `uploads` at the same time.
+"""Upload many small files in one message. All the files go through the steps of `uploads` together.
 
-begin    reserve quota and open the uploads                              (one transaction)
-chunks   compress -> seal -> checksum -> choose nodes; chunks for one node are sent together
-commit   record receipts, make each upload its file's newest version     (one transaction)
-abandon  drop the uploads whose chunk or commit failed                   (one transaction)
+begin   reserve quota and open the uploads                                    (one transaction)
+chunks  compress -> encrypt -> checksum -> choose nodes; chunks for the same node are sent together
+commit  record acknowledgements, make each upload its file's latest version   (one transaction)
+abort   drop the uploads whose chunk or commit failed                         (one transaction)
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.beginning import Opened
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
-# How many batches of one account may run at once. They are limited because, unlike a stream, a batch is in memory
-# before it has its share of the memory budget.
+# Unlike a stream, a batch is loaded into memory before it's counted against the memory budget, so it needs its own
+# limit.
 BATCHES_OF_ONE = 16
-# The IDs of a batch begin alike, so that a node flushes one folder for it, and the database changes few pages of its
-# indexes. Nonces are not weakened, because each of these chunks has a key of its own.
+# All IDs in a batch share a prefix, so that a node only has to flush one folder and the database only changes a few
+# index pages. This doesn't weaken the nonces, because each of these chunks has its own key.
 PREFIX_BYTES = 2
 
 
@@ -59,7 +59,7 @@ class SmallFile:
 
 @dataclass
 class _Upload:
-    """The upload of one small file. `opened` is set once it is begun, `outcome` once it has ended."""
+    """The upload of one small file. `opened` is set once it has started, and `outcome` once it has ended."""
 
     file: SmallFile
     plan: PlannedUpload
@@ -79,7 +79,7 @@ class _Upload:
 
     @property
     def is_lost(self) -> bool:
-        """Whether the upload may still be open in the database although it will not be committed."""
+        """Whether the upload may still be open in the database even though it won't be committed."""
         return not isinstance(self.outcome, Answer) and (self.opened is not None or self.outcome is None)
 
     @property
@@ -112,7 +112,7 @@ class _Upload:
 class SmallUploads:
     """Stores batches of small files.
 
-    `refused`: called with the error of every file that is not stored, because the call itself succeeds.
+    `refused` is called with the error for each file that isn't stored, because the request as a whole still succeeds.
     """
 
     def __init__(self, parts: Parts, settings: Drive, refused: Callable[[CloudError], None]) -> None:
@@ -122,18 +122,19 @@ class SmallUploads:
         self._limits = limits_of(settings)
         self._count_in = parts.meters.transferred_bytes.labels("in").inc
         self._refused = refused
-        # This counts the running batches of each account.
+        # The number of running batches per account.
         self._running: Counter[str] = Counter()
-        # Locks by account, so that a retry cannot begin before the first try, as `Uploads` explains. One lock for all
-        # batches of an account makes them no slower, because they wait for the database lock of its drive anyway.
+        # One lock per account, so that a retry can't start before the first attempt (see `Uploads`). Sharing a lock
+        # doesn't slow down an account's batches, because they wait for the drive's database lock anyway.
         self._begin_locks: weakref.WeakValueDictionary[str, asyncio.Lock] = weakref.WeakValueDictionary()
 
     async def upload(self, account_id: str, files: Sequence[SmallFile | CloudError]) -> list[Answer | CloudError]:
-        """Store the files, and return for each, in order, its answer or the error that `Uploads.upload` would raise.
+        """Store the files. For each, in order, return its result or the error that `Uploads.upload` would raise.
 
-        An error among the `files` is returned as it is. `account_id`: the sender's account. All files together, with
-        their encrypted copies, take no more memory than one chunk of a stream. Raises: TooManyCalls,
-        TooMuchDeleted.
+        Errors in `files` are returned unchanged. `account_id` is the sender's account. Together, the files and their
+        encrypted copies use no more memory than one chunk of a stream.
+
+        Raises: TooManyCalls, TooMuchDeleted.
         """
         prefix = secrets.token_hex(PREFIX_BYTES)
         uploads = [_Upload.of(file, prefix) for file in files if isinstance(file, SmallFile)]
@@ -161,7 +162,7 @@ class SmallUploads:
                 del self._running[account_id]
 
     async def _store_all(self, account_id: str, uploads: Sequence[_Upload]) -> None:
-        """Take all uploads through each step together. An upload that gets its outcome skips the remaining steps."""
+        """Take all uploads through each step together. Once an upload has an outcome, it skips the other steps."""
 
         def pending() -> list[_Upload]:
             return [upload for upload in uploads if upload.outcome is None]
@@ -172,7 +173,8 @@ class SmallUploads:
             async with self._begin_locks.setdefault(account_id, asyncio.Lock()):
                 await self._begin(uploads)
             await self._admit(pending())
-            # Take memory only now, because `_begin` may wait long for a locked drive and must not block others then.
+            # Don't reserve memory until now: `_begin` can wait a long time for a locked drive, and must not block other
+            # transfers while it does.
             budget = self._parts.budget
             is_lagging = self._parts.nodes.are_lines_crowded()
             share = await budget.to_store(size_bytes, account_id, is_lagging=is_lagging)
@@ -183,7 +185,7 @@ class SmallUploads:
             await self._abandon([upload for upload in uploads if upload.is_lost])
 
     async def _abandon(self, lost: Sequence[_Upload]) -> None:
-        """End uploads that will not be committed, and forget those of their chunks that were never sent."""
+        """Abort uploads that won't be committed, and delete the records of their unsent chunks."""
         if not lost:
             return
         unsent_chunk_ids = []
@@ -216,14 +218,14 @@ class SmallUploads:
                 sending.create_task(self._send(upload, placing))
 
     async def _send(self, upload: _Upload, placing: Placing | None) -> None:
-        # The upload lets go of its chunks, so that their memory is free before others get its share.
+        # Drop the upload's reference to its chunks, so their memory is freed before others get its share of the budget.
         chunks = upload.chunks
         upload.chunks = []
         try:
             for chunk in chunks:
                 copies = await self._parts.storing.store(chunk, placing)
                 if upload.key and kind_of(upload.file.request.name, upload.file.request.mime_type):
-                    # The chunk is cached, because its previews will be made soon.
+                    # Cache the chunk, because the file's previews will be generated soon.
                     self._parts.cache.put(chunk, Priority.CONTENT)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
@@ -247,7 +249,7 @@ def _new_id(prefix: str) -> str:
 
 
 async def _seal(uploads: Sequence[_Upload], *, compress: bool) -> None:
-    """Seal all files of a batch, on another thread unless all are small, so that the event loop is not blocked."""
+    """Encrypt a batch's files. Unless they're all small, use a thread to avoid blocking the event loop."""
 
     def work() -> None:
         for upload in uploads:

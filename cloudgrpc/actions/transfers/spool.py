@@ -1,6 +1,6 @@
-"""Hold bytes on the gateway's disk for a while: a file of unknown size, or the chunk of a slow client.
+"""Temporarily store bytes on the gateway's disk, such as a file of unknown size or a slow client's chunk.
 
-The temporary file has no name, and its key is only in memory. So a crash leaves nothing behind.
+The temporary file has no name and its key is only kept in memory, so a crash leaves nothing behind.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ if TYPE_CHECKING:
 
 PIECE_BYTES = 1 << 20
 
-# This many bytes stay free on the disk, which may also hold the database.
+# The space to leave free on the disk, which may also contain the database.
 RESERVE_BYTES = 1 << 30
 
-# This smaller reserve applies to the first piece of a spool. Thousands of such pieces may wait at once.
+# A smaller reserve that applies to a spool's first piece. Thousands of these pieces can be waiting at the same time.
 MIN_RESERVE_BYTES = 128 << 20
 
-# Fewer bytes than this stay in memory, and get no file.
+# Data smaller than this stays in memory, and no file is created.
 MEMORY_BYTES = 32 << 10
 
-# This is the size of a block of AES.
+# The AES block size.
 BLOCK_BYTES = 16
 
 
@@ -62,7 +62,7 @@ class Spool:
         await asyncio.to_thread(write_all)
 
     async def read(self) -> memoryview:
-        """Return the next bytes, or none at the end."""
+        """Return the next bytes, or an empty view at the end."""
         return memoryview(await asyncio.to_thread(self._read))
 
     async def read_all(self) -> list[memoryview]:
@@ -70,14 +70,14 @@ class Spool:
         return await asyncio.to_thread(lambda: [memoryview(piece) for piece in iter(self._read, b"")])
 
     def write_now(self, data: bytes | bytearray | memoryview) -> None:
-        """Do as `write` in this thread."""
+        """Append bytes like `write`, but in the current thread."""
         reserve_bytes = self._reserve_bytes if self.size_bytes >= PIECE_BYTES else self._min_reserve_bytes
         if self.size_bytes + len(data) > MEMORY_BYTES and shutil.disk_usage(self._folder).free < reserve_bytes:
             raise BodyTooLarge(most=Size(size_bytes=self.size_bytes))
         self.size_bytes += self._file.write(self._encryptor.update(data))
 
     def read_at(self, offset: int, length: int) -> memoryview:
-        """Return up to `length` bytes from `offset` on, in this thread. Several threads may call this at once."""
+        """Return up to `length` bytes starting at `offset`. This runs in the current thread, and is thread-safe."""
         block, skipped = divmod(offset, BLOCK_BYTES)
         self._file.flush()
         data = os.pread(self._file.fileno(), skipped + length, offset - skipped)

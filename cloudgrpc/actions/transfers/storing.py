@@ -1,4 +1,4 @@
-"""Store chunks on the wanted number of nodes. If only unused chunks are in the way, wait until they are deleted."""
+"""Store chunks on the target number of nodes. If only unused chunks are in the way, wait for them to be deleted."""
 
 from __future__ import annotations
 
@@ -29,28 +29,34 @@ RETRY_S = 0.5
 
 @dataclass(frozen=True)
 class StoredCopies:
-    """Where a chunk was stored. `node_ids`: nodes that have it on disk; `quorum`: how many copies were required."""
+    """Where a chunk was stored. `node_ids` are the nodes that have it on disk, and `quorum` is the required
+    copy count.
+    """
 
     node_ids: tuple[str, ...]
     quorum: int
 
 
 class Storing:
-    """Every chunk of an upload passes `admit` before it is stored, or `admit_tickets` before it gets tickets."""
+    """Admits chunks and stores them on nodes.
+
+    Every chunk of an upload must pass `admit` before it's stored, or `admit_tickets` before it gets tickets.
+    """
 
     def __init__(self, database: Database, nodes: Nodes, reclaiming: Reclaiming) -> None:
         self._db = database
         self._nodes = nodes
         self._reclaiming = reclaiming
-        # This counts the bytes that were admitted for each owner since the owner's unused chunks were last within the
-        # limit.
+        # The bytes admitted for each owner since their unused chunks were last found to be within the limit.
         self._admitted: Counter[str] = Counter()
         self._checks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     async def admit(self, lengths: Mapping[str, int]) -> set[str]:
-        """Wait until the owners of these planned chunks do not have too many unused ones.
+        """Wait until the owners of these planned chunks are within their limit for unused chunks.
 
-        Return the chunks that are still planned. Nobody would know of the others if they were stored now.
+        Return the IDs of the chunks that are still planned. If the others were stored now, there would be no record of
+        them.
+
         Raises: TooMuchDeleted.
         """
         until = clock.monotonic() + self._reclaiming.longest_wait_s
@@ -59,7 +65,7 @@ class Storing:
             due = next(filter(self._is_check_due, owners.values()), None)
             if due is None:
                 break
-            # The time is read before the check, because a slow check reports a state of the past.
+            # Read the time before the check, because the result of a slow check is already out of date.
             is_last = clock.monotonic() >= until
             if not await self._check(due):
                 if is_last:
@@ -70,7 +76,7 @@ class Storing:
         return set(owners)
 
     async def admit_tickets(self, upload_id: str, length: int) -> bool:
-        """Return at once whether an upload may get tickets for this many more bytes."""
+        """Return, without waiting, whether an upload can get tickets for `length` more bytes."""
         owner = await self._db.look(unused.owner_of, upload_id)
         if not await self._check(owner):
             return False
@@ -78,9 +84,11 @@ class Storing:
         return True
 
     async def store(self, chunk: Chunk, placing: Placing | None = None) -> StoredCopies:
-        """Choose nodes and send the chunk to all of them at once. A node that fails is replaced by another one.
+        """Choose nodes and send the chunk to all of them concurrently, replacing any node that fails.
 
-        `placing`: the nodes, if they are chosen already. Raises: NodesTooFew, PoolFull, QuorumMissed.
+        Pass `placing` if the nodes have already been chosen.
+
+        Raises: NodesTooFew, PoolFull, QuorumMissed.
         """
         until = clock.monotonic() + self._reclaiming.longest_wait_s
         while True:
@@ -93,7 +101,10 @@ class Storing:
             await asyncio.sleep(RETRY_S)
 
     async def place_together(self, length: int) -> Placing | None:
-        """Choose the same nodes for small chunks, which saves calls. Return None if too few can take all of them."""
+        """Choose one set of nodes for several small chunks, to save requests.
+
+        Return None if too few nodes can take all the chunks.
+        """
         try:
             placing = await self._nodes.place(length)
         except (NodesTooFew, PoolFull):
@@ -104,7 +115,7 @@ class Storing:
         return self._admitted[owner.account_id] >= unchecked_bytes(owner.quota_bytes)
 
     async def _check(self, owner: Owner) -> bool:
-        """Delete an owner's surplus unused chunks if a check is due. Return False if too many must stay for now."""
+        """Delete an owner's excess unused chunks if a check is due. Return False if too many must stay for now."""
         async with self._checks.setdefault(owner.account_id, asyncio.Lock()):
             if self._is_check_due(owner):
                 if not await self._reclaiming.trim(owner.account_id, owner.quota_bytes):
@@ -113,10 +124,10 @@ class Storing:
             return True
 
     async def _send(self, chunk: Chunk, placing: Placing) -> StoredCopies:
-        """Send a chunk to the chosen nodes, and subtract it from their free storage.
+        """Send a chunk to the chosen nodes, and subtract its size from their free space.
 
-        If only full disks prevented the quorum, the error is that of `lack_of_nodes`. When that is PoolFull, `store`
-        may free space and try again.
+        If the quorum was only missed because of full disks, raise the error from `lack_of_nodes`. If that error is
+        PoolFull, `store` can free up space and retry.
         """
         nodes = self._nodes
         heard_at = {store.name: nodes.heard_at(store.name) for store in placing.stores}
@@ -131,7 +142,7 @@ class Storing:
         except QuorumMissed as error:
             if not all(isinstance(trouble, DiskFull) for trouble in troubles):
                 raise
-            # The nodes had less free storage than they last reported.
+            # The nodes had less free space than they last reported.
             usable = len(placing.stores) - len(troubles)
             raise nodes.lack_of_nodes(len(chunk.data), usable, placing.quorum, set(heard_at)) from error
         for name in names:

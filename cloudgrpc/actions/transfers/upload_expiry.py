@@ -1,4 +1,4 @@
-"""End the uploads and locks that their holders have left, or may no longer use."""
+"""Abort uploads and release locks that their holders have left behind or are no longer allowed to use."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ log = logging.getLogger(__name__)
 
 EXPIRED_AT_ONCE = 100
 
-# One round examines this many drives for lapsed uploads and locks.
+# The number of drives checked for lapsed uploads and locks in each run.
 DRIVES_AT_ONCE = 100
 
 
 class UploadExpiry:
-    """`record_s`: how long the record of an ended upload is kept."""
+    """Cleans up uploads and locks. `record_s` is how long an upload's record is kept after the upload ends."""
 
     def __init__(self, database: Database, record_s: float) -> None:
         self._db = database
         self._record_us = int(record_s * 1_000_000)
-        # The search for lapsed uploads and locks continues after this drive.
+        # The ID of the last drive checked for lapsed uploads and locks. The next run continues after it.
         self._examined_id = ""
 
     async def abandon_expired(self) -> None:
@@ -34,7 +34,7 @@ class UploadExpiry:
         await self._db.run(uploads.forget, self._record_us)
 
     async def end_lapsed(self) -> None:
-        """End uploads and locks whose holders have lost their access, in the next DRIVES_AT_ONCE drives."""
+        """Abort uploads and release locks whose holders have lost access, in the next DRIVES_AT_ONCE drives."""
         found, self._examined_id = await self._db.read(lapsed.drives, self._examined_id, DRIVES_AT_ONCE)
         for owner_id in found:
             await self._db.run(lapsed.end, owner_id)

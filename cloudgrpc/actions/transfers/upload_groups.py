@@ -1,7 +1,8 @@
-"""Store small files together that arrive in separate requests, so that they share commits and calls to nodes.
+"""Group small files that arrive in separate requests, so that they share commits and requests to nodes.
 
-As in a group commit, the first file waits for nothing. Those that arrive while it is stored form the next group.
-That waits a moment for the connections that were just answered, or the client would stay split into two halves.
+As in a group commit, the first file doesn't wait. Files that arrive while it's being stored form the next group. That
+group waits briefly for the connections that have just received a response. Otherwise, the client's connections would
+stay split into two halves.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
     Storing = asyncio.Task[list[Answer | CloudError]]
 
-# With these limits, a group is no larger than a batch.
+# These limits ensure that a group is never larger than a batch.
 FILE_BYTES = 64 << 10
 MAX_FILES = 32
 LONGEST_WAIT_S = 0.02
@@ -30,14 +31,14 @@ LONGEST_WAIT_S = 0.02
 
 @dataclass
 class _Sender:
-    """The groups of one person or access key, which are stored one after another."""
+    """The upload groups of one user or access key, which are stored one after another."""
 
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
-    # These are the files of the newest group.
+    # The files in the latest group.
     files: list[SmallFile] = field(default_factory=list)
-    # This stores the newest group. It is None once that group accepts no more files.
+    # The task that stores the latest group, or None once that group has stopped accepting files.
     storing: Storing | None = None
-    # The newest group expects this many files.
+    # The number of files expected in the latest group.
     expected: int = 0
     is_whole: asyncio.Event = field(default_factory=asyncio.Event)
 
@@ -48,7 +49,7 @@ class UploadGroups:
         self._senders: weakref.WeakValueDictionary[tuple[str, str], _Sender] = weakref.WeakValueDictionary()
 
     async def upload(self, file: SmallFile) -> Answer:
-        """Store a file of at most FILE_BYTES. Raises: as `Uploads.upload`."""
+        """Store a file of at most FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
         person = file.request.person
         sender = self._senders.setdefault((person.account_id, key_id_of(person)), _Sender())
         if sender.storing is None or len(sender.files) == MAX_FILES:
@@ -64,7 +65,7 @@ class UploadGroups:
         return outcome
 
     async def _store(self, account_id: str, sender: _Sender, files: list[SmallFile]) -> list[Answer | CloudError]:
-        """Store a group after the sender's previous one, and wait briefly for the files that are still expected."""
+        """Store a group after the sender's previous group, waiting briefly for any files that are still expected."""
         async with sender.turn:
             if len(files) < sender.expected:
                 sender.is_whole.clear()
@@ -75,6 +76,7 @@ class UploadGroups:
                 sender.storing = None
             outcomes = await self._uploads.upload(account_id, files)
             sender.expected = min(MAX_FILES, len(files) + (len(sender.files) if sender.storing else 0))
-            # The timer refers to the sender, so `_senders` keeps it until its next files can have arrived.
+            # The timer holds a reference to the sender, which keeps it in `_senders` until its next files have had time
+            # to arrive.
             asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)
             return outcomes

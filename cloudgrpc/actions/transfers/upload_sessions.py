@@ -1,9 +1,9 @@
-"""Resumable uploads, which can be interrupted and continue later, even through another gateway.
+"""Resumable uploads, which can be interrupted and continued later, even through a different gateway.
 
-begin    reserve quota, open the upload for days                         (transaction)
-put      store some chunks, see `intake`; chunks that arrived are kept
-finish   verify the whole content, then commit as in `uploads`           (transaction)
-cancel   abandon the upload; upkeep does so after days without progress  (transaction)
+begin    reserve quota and open the upload, which stays open for days          (transaction)
+put      store some chunks (see `intake`); chunks that arrived are kept
+finish   verify the whole content, then commit as in `uploads`                 (transaction)
+cancel   abort the upload; maintenance does this after days without progress   (transaction)
 """
 
 from __future__ import annotations
@@ -53,14 +53,15 @@ if TYPE_CHECKING:
 
 MAX_PAGE_SIZE = 100
 
-# A session takes at most the first of these sizes in a reply, and each span of its stored chunks the second.
+# Upper bounds on the space taken in a response by one session, and by each span of its stored chunks.
 SESSION_BYTES = 1300
 SPAN_BYTES = 14
 
-# While content is read back, two renewals of the lease are at least this far apart.
+# Minimum interval between lease renewals while content is being read back.
 RENEW_S = 1.0
 
-# A visitor's upload ends this long after its last chunk, because it holds the owner's quota and the link's limit.
+# How long after its last chunk a visitor's upload expires. This is limited because the upload ties up the owner's quota
+# and counts against the link's limit.
 GUEST_LEASE_US = 3600 * 1_000_000
 
 
@@ -72,13 +73,15 @@ class UploadSessions:
         self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._keep = settings.keep_versions
         self._limits = limits_of(settings)
-        # This holds the running digests of uploads in memory, so that finishing need not read all chunks again.
+        # In-memory running digests of uploads, so that finishing doesn't have to read every chunk again.
         self._contents = Contents()
 
     async def begin(self, request: UploadRequest, fingerprint: str, *, is_resumed: bool = False) -> Session:
-        """Open a resumable upload. Raises: see `begin` in `meta.transfers.upload_sessions`.
+        """Open a resumable upload.
 
-        `is_resumed`: continue an unfinished upload of the same file, which `fingerprint` identifies.
+        If `is_resumed` is true, continue an unfinished upload of the same file, identified by `fingerprint`.
+
+        Raises: see `begin` in `meta.transfers.upload_sessions`.
         """
         let_small_pass(request.size_bytes)
         upload_id = secrets.token_hex(16)
@@ -99,10 +102,11 @@ class UploadSessions:
             raise
 
     async def put(self, person: Person, upload_id: str, first: int, count: int, read: Read) -> int:
-        """Store `count` chunks, beginning at position `first`, and return `count`.
+        """Store `count` chunks starting at position `first`, and return `count`.
 
-        Chunks that arrived whole are kept after any error.
-        Raises: Missing, UploadEnded, InvalidField, PartSizeWrong, and what `Intake.run` raises.
+        Fully received chunks are kept even if an error occurs.
+
+        Raises: Missing, UploadEnded, InvalidField, PartSizeWrong, and anything `Intake.run` raises.
         """
         session = await self._find_open(person, upload_id)
         chunk_range = self._chunk_range(person, session, first, count)
@@ -121,9 +125,12 @@ class UploadSessions:
     async def list(
         self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
     ) -> tuple[list[Session], str]:
-        """Return a page of unfinished uploads and the next page's token ("" after the last). Raises: InvalidField.
+        """Return a page of unfinished uploads and the next page token ("" on the last page).
 
-        `whole_drive` adds the uploads of others that hold the person's quota, unless the caller uses an access key.
+        `whole_drive` also includes other people's uploads that count against this user's quota, unless the caller is
+        using an access key.
+
+        Raises: InvalidField.
         """
         size = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
@@ -143,12 +150,15 @@ class UploadSessions:
         *,
         chunk_ids_digest: bytes = b"",
     ) -> Answer:
-        """Make the upload the file's newest version. If an earlier call did so, return its result again.
+        """Commit the upload as the file's latest version, or return the earlier result if already committed.
 
-        `checksum`: the client's digest of the content, "" if it has none; `expected_version`: None for the value that
-        `begin` was given. If the caller leaves while the content is read back, a second call continues from there.
-        `chunk_ids_digest`: names the chunks that the client hashed and encrypted itself; they are not read back.
-        Raises: Missing, UploadEnded, UploadUnfinished, UploadBusy, UploadDiffers (nothing of the upload is kept),
+        `checksum` is the client's digest of the content, or "" if it has none. If `expected_version` is None, the value
+        passed to `begin` is used. `chunk_ids_digest` identifies the chunks that the client hashed and encrypted itself,
+        which aren't read back.
+
+        If the caller disconnects while the content is being read back, the next call resumes from that point.
+
+        Raises: Missing, UploadEnded, UploadUnfinished, UploadBusy, UploadDiffers (the whole upload is discarded),
         ReadOnlyShare, NameTaken, VersionMoved, CopiesUnreachable.
         """
         if checksum and chunk_ids_digest:
@@ -165,11 +175,11 @@ class UploadSessions:
             self._contents.forget(upload_id)
             if is_fresh:
                 raise
-        # The chunks changed after the digest in memory was computed, so read all of them back.
+        # The chunks have changed since the in-memory digest was computed, so read them all back.
         return await self._finish(person, upload_id, checksum, expected_version, Content(), attributes=attributes)
 
     async def cancel(self, person: Person, upload_id: str) -> None:
-        """Abandon an unfinished upload. Raises: Missing, UploadEnded."""
+        """Abort an unfinished upload. Raises: Missing, UploadEnded."""
         await self._db.run(sessions.cancel, person, upload_id)
         self._contents.forget(upload_id)
 
@@ -183,15 +193,15 @@ class UploadSessions:
         *,
         attributes: Attributes,
     ) -> Answer:
-        """Complete the digest `content` from the nodes if necessary, and commit the upload.
+        """Finish computing the digest in `content`, reading from the nodes if needed, and commit the upload.
 
-        A `ReportedContent` is the client's own digest, for which nothing is read back. An upload whose content differs
-        from `checksum` is abandoned.
+        A `ReportedContent` is a digest computed by the client, so nothing is read back for it. The upload is aborted if
+        its content doesn't match `checksum`.
         """
         quorum = await self.quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
         if isinstance(content, ReportedContent) and (session.seal is None or session.size_bytes <= DIRECT_BYTES):
-            # Such an upload gets no tickets, so the gateway computes the digest itself.
+            # These uploads aren't issued tickets, so the gateway computes the digest itself.
             content = Content()
         if session.answer is None and isinstance(content, Content):
             await self._read_back(session, content)
@@ -215,7 +225,7 @@ class UploadSessions:
         return answer
 
     async def _read_back(self, session: Session, content: Content) -> None:
-        """Fetch the chunks that the digest `content` does not cover yet from the nodes, and add them to it."""
+        """Fetch the chunks not yet hashed into `content` from the nodes, and add them to the digest."""
         page = functools.partial(sessions.pieces, session.upload_id, seal=session.seal)
         chunks = Chunks(session.name, session.chunk_count, page)
         loop = asyncio.get_running_loop()
@@ -253,7 +263,8 @@ class UploadSessions:
             is_kept=True,
             is_guest=isinstance(person, Guest),
             wrong_size=PartSizeWrong,
-            # The kind decides which chunks previews will read. Without a MIME type, the name alone gives it.
+            # The media kind determines which chunks previews will read. There's no MIME type here, so use only the file
+            # name.
             media_kind=kind_of(session.name, ""),
         )
 

@@ -1,10 +1,10 @@
-"""Upload a file as one stream.
+"""Upload a file as a single stream.
 
-begin    reserve quota, open the upload with its own data key            (transaction)
-chunks   store them on nodes, see `intake`
-commit   when every chunk has its write quorum: record the last          (transaction), only then the reply
-         receipts and make the upload the file's newest version
-abandon  after any failure: release the quota; the chunks are orphans    (transaction)
+begin    reserve quota and open the upload with its own data key         (transaction)
+chunks   store them on nodes (see `intake`)
+commit   once every chunk has reached its write quorum, record the last  (transaction), and only then respond
+         acknowledgements and make the upload the latest version
+abort    on any failure, release the quota; the chunks become orphans    (transaction)
 """
 
 from __future__ import annotations
@@ -39,16 +39,18 @@ class Uploads:
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._keep = settings.keep_versions
         self.limits = limits_of(settings)
-        # Locks by account and request_id, so that tries of one upload begin in the order in which they arrived. Each
-        # try replaces the one that began before it. Without the lock, the first try could begin after its retry and
-        # replace it, although the client waits only for the retry.
+        # Locks keyed by account and request_id, so that attempts at the same upload begin in arrival order. Each
+        # attempt replaces the one that began before it. Without the lock, the first attempt could begin after its retry
+        # and replace it, even though the client is only waiting for the retry.
         self._begin_locks: weakref.WeakValueDictionary[tuple[str, str], asyncio.Lock] = weakref.WeakValueDictionary()
 
     async def upload(self, request: UploadRequest, read: Read) -> Answer:
-        """Store the bytes that `read` returns as the newest version of the requested file.
+        """Store the bytes returned by `read` as the latest version of the requested file.
 
-        After an error nothing is kept. Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved,
-        QuotaExceeded, RequestIdReused, UploadSizeWrong, ChecksumWrong, and what `Intake.run` raises.
+        Nothing is kept if an error occurs.
+
+        Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved, QuotaExceeded, RequestIdReused,
+        UploadSizeWrong, ChecksumWrong, and anything `Intake.run` raises.
         """
         let_small_pass(request.size_bytes)
         run = self._parts.db.run
@@ -62,7 +64,7 @@ class Uploads:
             is_kept=False,
             wrong_size=UploadSizeWrong,
             is_guest=bool(request.link_id),
-            # The kind decides which chunks previews will read.
+            # The media kind determines which chunks previews will read.
             media_kind=kind_of(request.name, request.mime_type),
         )
         read = rechecked(self._parts.db, request.person, request.parent_id, read)
@@ -71,7 +73,7 @@ class Uploads:
         try:
             async with self._begin_lock(request):
                 begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self.limits)
-            # An earlier attempt with this request ID has succeeded.
+            # An earlier attempt with this request ID already succeeded.
             if isinstance(begun, Answer):
                 return begun
             intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)

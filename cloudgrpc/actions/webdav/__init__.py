@@ -1,1 +1,1 @@
-"""What WebDAV clients do with a drive."""
+"""Drive operations for WebDAV clients."""

@@ -1,4 +1,4 @@
-"""Store a file at a path from the parts that a sync app sends."""
+"""Assemble the parts uploaded by a sync app into a file at a path."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ class PartUploads:
         self._paths = paths
 
     async def begin(self, name: str, request: DavRequest, size_bytes: int | None) -> None:
-        """Open an upload, unless it is open.
+        """Open an upload if it isn't already open.
 
-        Older apps name the path only at the end. Until then the parts use the caller's own quota or, if they do not fit
-        there, that of a share in which the caller may write.
+        Older apps only send the path at the end. Until then, the parts count against the caller's own quota or, if they
+        don't fit, against the quota of a share that the caller can edit.
 
-        Raises: as `PathUploads.target` and `MultipartUploads.begin`.
+        Raises: see `PathUploads.target` and `MultipartUploads.begin`.
         """
         parent_id = (await self._paths.target(request)).parent_id if request.names else ""
         file_name = request.names[-1] if request.names else f"upload {name}"
@@ -44,13 +44,13 @@ class PartUploads:
             raise
 
     async def finish(self, name: str, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
-        """Store all parts as the file at the request's path, and return whether it is new.
+        """Assemble the parts into the file at the request's path. Return the result and whether the file is new.
 
-        Raises: UploadUnknown, PartsMissing, and as `PathUploads.target` and `MultipartUploads`.
+        Raises: UploadUnknown, PartsMissing, and anything `PathUploads.target` or `MultipartUploads` raises.
         """
         upload = await self.parts.find(request.person, name)
-        # The upload is finished, so the first reply was lost. The request's conditions describe the file as it was
-        # before.
+        # The upload has already finished, so the first response was lost. Ignore the request's conditions, which
+        # describe the file before the upload.
         if upload.answer:
             target = await self._paths.target(replace(request, conditions=NO_CONDITIONS))
             if target.parent_id != upload.answer.file_id:
@@ -61,7 +61,7 @@ class PartUploads:
             raise PartsMissing(name=request.names[-1])
         wanted = upload_request(request, await self._paths.target(request), file)
         content = await self.parts.assemble(upload, upload.parts, wanted)
-        # The target is looked up again, because assembling can take long.
+        # Look up the target again, because assembly can take a long time.
         target = await self._paths.target(request)
         answer = await self.parts.finish(upload, upload.parts, upload_request(request, target, file), content)
         return answer, target.is_new

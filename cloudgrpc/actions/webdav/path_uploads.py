@@ -1,4 +1,4 @@
-"""Store a file at a path, also one whose size is known only at its end."""
+"""Store a file at a path, even if its size isn't known until the upload ends."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest
     from cloudgrpc.meta.webdav.reading import UploadTarget
 
-# An upload that takes longer than this looks for new locks before it is committed.
+# Uploads that take longer than this check for new locks before committing.
 RECHECK_S = 0.1
 
 
 @dataclass(frozen=True)
 class Incoming:
-    """A file that a client sends. If its size is None, `read` must raise an error when the connection breaks."""
+    """A file sent by a client. If its size is None, `read` must raise an error when the connection drops."""
 
     size_bytes: int | None
     mime_type: str
@@ -73,7 +73,7 @@ def _is_recent(failed_at: float) -> bool:
 
 
 class PathUploads:
-    """`folder`: where files of unknown size wait until they are complete."""
+    """Uploads addressed by path. Files of unknown size are spooled in `folder` until they're complete."""
 
     def __init__(
         self, database: Database, uploads: Uploads, groups: UploadGroups, settings: Drive, folder: Path
@@ -83,19 +83,21 @@ class PathUploads:
         self._groups = groups
         self._settings = settings
         self._folder = folder
-        # This counts the spooled bytes of each drive. Together they must stay within its free quota.
+        # Spooled bytes per drive. Each total must stay within that drive's free quota.
         self._spooled_bytes: Counter[str] = Counter()
-        # The keys are an access key's ID and a path.
+        # Keyed by access key ID and path.
         self._failed_at: dict[tuple[str, tuple[str, ...]], float] = {}
 
     async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
-        """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
+        """Store a file, and return the result and whether the file is new.
+
+        Raises: see `reading.upload_target` and `Uploads.upload`.
+        """
         began = clock.monotonic()
         target = await self.target(request)
         store = self._spool if file.size_bytes is None else self._store
         place = key_id_of(request.person), request.names
-        # The upload counts as failed until it succeeds, because on a dead line the client learns of the failure before
-        # we do.
+        # Treat the upload as failed until it succeeds, because the client notices a dead connection before we do.
         self._failed_at[place] = math.inf
         try:
             answer = await store(request, target, file, began)
@@ -107,11 +109,11 @@ class PathUploads:
         return answer, target.is_new
 
     def has_just_failed(self, request: DavRequest) -> bool:
-        """Return whether the key's last upload to the path through this gateway is unfinished or has just failed."""
+        """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""
         return _is_recent(self._failed_at.get((key_id_of(request.person), request.names), -math.inf))
 
     async def target(self, request: DavRequest) -> UploadTarget:
-        """Return where a file goes. Raises: as `reading.upload_target`."""
+        """Return the upload target. Raises: see `reading.upload_target`."""
         read = self._db.look if request.is_plain else self._db.read
         target = await read(reading.upload_target, request)
         if target is None:
@@ -119,12 +121,12 @@ class PathUploads:
         return target
 
     async def writable_shares(self, person: Caller) -> list[str]:
-        """Return the ID of one entry that the person may write in each drive of others."""
+        """Return the ID of one entry that the user can edit in each other user's drive."""
         shares = await self._db.read(stamps.received, person)
         return list({one.owner_email: one.entry_id for one in shares if one.permission == "write"}.values())
 
     async def _store(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
-        """Store a file of known size, a small one in a group with others. A slow upload checks the locks at its end."""
+        """Store a file of known size, batching small files. Slow uploads recheck the locks at the end."""
         look_up = self._db.look if request.is_plain else self._db.read
 
         async def read() -> memoryview:
@@ -142,7 +144,7 @@ class PathUploads:
         return await self._groups.upload(SmallFile(upload, content))
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
-        """Receive a file of unknown size onto the gateway's disk, within the drive's free quota, and then store it."""
+        """Spool a file of unknown size to the gateway's disk, up to the drive's free quota, then store it."""
         left = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
         held_bytes = 0
         read = rechecked(self._db, request.person, target.parent_id, file.read)
@@ -163,7 +165,7 @@ class PathUploads:
                             left - others_bytes,
                         )
                     await spool.write(piece)
-                # From here on, the upload's reservation counts these bytes.
+                # From here on, these bytes are covered by the upload's quota reservation.
                 self._spooled_bytes -= Counter({target.drive_id: held_bytes})
                 held_bytes = 0
                 complete = replace(file, size_bytes=spool.size_bytes, read=spool.read)
@@ -172,7 +174,7 @@ class PathUploads:
             self._spooled_bytes -= Counter({target.drive_id: held_bytes})
 
     async def _next_piece(self, read: Read) -> bytearray:
-        """Collect enough bytes to be worth a write, or none at the end. Raises: PeerSilent."""
+        """Buffer enough bytes to be worth writing. Return no bytes at the end of the stream. Raises: PeerSilent."""
         piece = bytearray()
         try:
             while len(piece) < PIECE_BYTES:

@@ -1,4 +1,4 @@
-"""Read, change and lock files and folders by their paths. `meta.webdav` names the errors."""
+"""Read, change and lock files and folders by path. See `meta.webdav` for the errors raised."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Resources:
     async def members(
         self, request: DavRequest, place: Place, folder: Resource, *, with_digests: bool
     ) -> AsyncIterator[list[Resource]]:
-        """Yield the contents of a folder in pages, which all come from one snapshot."""
+        """Yield a folder's contents in pages, all from the same snapshot."""
         listing = await self._db.read(reading.members, request, place, folder.usage, with_digests=with_digests)
         for page in listing.pages():
             yield page
@@ -66,11 +66,11 @@ class Resources:
         return await self._db.read(app_reading.by_ids, person, entry_ids)
 
     async def shares(self, person: Caller) -> list[Resource]:
-        """Return what others share with the person."""
+        """Return the items shared with the user."""
         return await self.by_ids(person, [one.entry_id for one in await self._db.read(stamps.received, person)])
 
     async def open(self, request: DavRequest) -> Opened | None:
-        """Return a file that is ready to be sent, or None for a folder. Raises: also as `Gate.admit`."""
+        """Return a file that is ready to send, or None for a folder. Raises: also anything `Gate.admit` raises."""
         read = self._db.look if request.is_plain else self._db.read
         found = await read(reading.content, request)
         if found is None:
@@ -80,7 +80,7 @@ class Resources:
         return Opened(request.person, file, 0, file.size_bytes, payer, pieces[0] if pieces else None)
 
     async def make_folder(self, request: DavRequest, attributes: Attributes) -> Written:
-        # rclone asks for the folder before every upload. That answer should not wait for the commits of others.
+        # rclone requests the folder before every upload, so this response shouldn't wait for other commits.
         read = self._db.look if request.is_plain else self._db.read
         place = await read(places.locate, request.person, request.names)
         if place.exists and not place.is_respelled:
@@ -93,7 +93,8 @@ class Resources:
     async def delete(self, request: DavRequest, *, is_retry: bool) -> None:
         """Move an entry to the trash.
 
-        `is_retry` means that an upload to this path has just failed. rclone then deletes the file and sends it again.
+        `is_retry` means that an upload to this path has just failed. In that case, rclone deletes the file and uploads
+        it again.
         """
         await self._db.run(writing.delete, request, self._limits, is_retry=is_retry)
 

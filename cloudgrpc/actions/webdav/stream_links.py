@@ -1,7 +1,8 @@
-"""Give a phone's player an address that opens one file, because the player cannot send the app's password.
+"""Give a phone's media player a URL for a single file, because the player can't send the app's password.
 
-The address is a signed URL. Its token names the access key, the file and the time, so nothing is stored. It works for
-some hours, and only while the key does. Anybody can pass it on, so its holder counts as a stranger at the gate.
+The URL is signed. Its token identifies the access key, the file and the time, so nothing needs to be stored. It works
+for a few hours, and only while the key is valid. Anyone can pass it on, so the access check treats its holder as a
+visitor.
 """
 
 from __future__ import annotations
@@ -27,19 +28,22 @@ class StreamLinks:
         self._links = links
 
     def token(self, caller: Caller, file_id: str) -> str:
-        """Return the token for a file that the caller reaches with an access key. Raises: SessionNeeded."""
+        """Return a token for a file that the caller is accessing with an access key. Raises: SessionNeeded."""
         if caller.key is None:
             raise SessionNeeded
         request = StreamRequest(caller.key.key_id, file_id, caller.read_at)
         return self._links.token(request)
 
     async def open(self, token: str) -> tuple[Player, StreamRequest]:
-        """Return the holder of a token, and what it names. Raises: Missing, and as `key_holders.find`."""
+        """Return a token's holder and the request it encodes.
+
+        Raises: Missing, and anything `key_holders.find` raises.
+        """
         moment = await self._db.look(now)
         request = self._links.read_stream(token, moment)
         issuer = await self._db.look(key_holders.find_by_id, request.key_id)
 
-        # Players take turns with the visitors of the account's links, so that they cannot slow down its owner.
+        # Players are scheduled together with visitors to the account's links, so that they can't slow down the owner.
         ACCOUNT.set(guests_of(issuer.account_id))
         player = Player(account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key)
         return player, request

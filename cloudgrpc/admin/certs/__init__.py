@@ -1,1 +1,1 @@
-"""`cloudgrpc certs`: manage the cluster's certificates and the authority that issues them."""
+"""`cloudgrpc certs`: manage the cluster's certificates and the certificate authority (CA) that issues them."""

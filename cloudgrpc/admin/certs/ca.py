@@ -1,7 +1,7 @@
-"""`certs ca …`: print the authority's certificate, and replace the authority without downtime.
+"""`certs ca ...`: print the CA certificate, and replace the certificate authority (CA) without downtime.
 
-Replacing takes three commands. `add` creates a new authority. When all nodes trust it, `use` makes it issue the
-certificates. When it has issued all certificates in use, `remove` deletes the old authority.
+Replacing the CA takes three commands. `add` creates a new CA. Once all nodes trust it, `use` makes it sign
+certificates. Once all certificates in use come from the new CA, `remove` deletes the old one.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc certs"
 
-# After this time, which is two heartbeats by default, all nodes have received a new authority.
+# Time for a new CA to reach all nodes: two heartbeats with the default settings.
 SPREAD_S = 10
 
-# After this time, running processes have renewed their certificates.
+# Time for running processes to renew their certificates.
 RENEWED_S = 60
 
 
 def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    """Print the certificates of the trusted authorities. This also works on the machine of a node."""
+    """Print the trusted CA certificates. This also works on a node's machine."""
     bundle = private_files.read(config.data_folder / FOLDER / CA_FILE, is_secret=False)
     if bundle is None:
         raise AuthorityMissing
@@ -77,10 +77,10 @@ def add(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespac
 
 
 def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Make an added authority the one that signs certificates, after a confirmation.
+    """Make a previously added CA the signing CA, after asking for confirmation.
 
-    The question names the nodes that may not trust it yet (`nodes_behind`), because they would be locked out. An
-    unreachable gateway only adds a warning. `role_args` has the flags that say how to reach the gateway.
+    The prompt lists nodes that may not trust it yet (`nodes_behind`), because they would be locked out. An unreachable
+    gateway only adds a warning. `role_args` contains the flags for connecting to the gateway.
     """
     authority = _authority(config)
     chosen = _find_authority(authority, args.authority_id)
@@ -107,16 +107,18 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
         f"The gateway and running nodes will renew their certificates within {RENEWED_S} s. Check progress with: "
         f"{PROG} list"
     )
-    # The first known authority is the one that signs, so the others can be removed later.
+    # The first known CA is the signing one, so the others can be removed later.
     for each in authority.known[1:]:
         print(f"Once no certificates are signed by {each.authority_id}, run: {PROG} ca remove {each.authority_id}")
 
 
 def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Stop trusting an authority that no longer signs, and delete its key, after a confirmation.
+    """Stop trusting a CA that no longer signs certificates and delete its key, after asking for confirmation.
 
-    The question names the nodes whose newest certificate is still valid (`is_good`) and signed by it, because they
-    would be locked out. An unreachable gateway only adds a warning. Raises: AuthorityInUse.
+    The prompt lists nodes whose latest certificate is still valid (`is_good`) and signed by this CA, because they would
+    be locked out. An unreachable gateway only adds a warning.
+
+    Raises: AuthorityInUse.
     """
     authority = _authority(config)
     chosen = _find_authority(authority, args.authority_id)
@@ -159,7 +161,7 @@ def _authority(config: Config) -> Authority:
 
 
 def _find_authority(authority: Authority, authority_id: str) -> Known:
-    """Return the authority with this ID. Raises: AuthorityUnknown."""
+    """Return the CA with this ID. Raises: AuthorityUnknown."""
     for each in authority.known:
         if each.authority_id == authority_id.lower():
             return each
@@ -167,9 +169,9 @@ def _find_authority(authority: Authority, authority_id: str) -> Known:
 
 
 def _list_certificates(config: Config, role_args: argparse.Namespace) -> tuple[pb.ListCertificatesResponse | None, str]:
-    """Request the list of all certificates from the gateway.
+    """Fetch the list of all certificates from the gateway.
 
-    Return the reply and "", or None and the reason for the failure.
+    Return (response, "") on success, or (None, error message) on failure.
     """
     try:
         key = admin_key(config)

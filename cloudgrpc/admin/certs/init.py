@@ -1,4 +1,4 @@
-"""`certs init`: create the cluster's authority and the gateway's certificate, and back up the secrets."""
+"""`certs init`: create the cluster's CA and the gateway's certificate, and back up the secrets."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ DATABASE = "metadata.sqlite3"
 
 
 def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    """Create the authority and the gateway's certificate if they are missing, and offer a backup of the secrets.
+    """Create the CA and the gateway's certificate if they're missing, and offer to back up the secrets.
 
-    A later run keeps the authority, and issues the certificate again only if the host names have changed.
+    Later runs keep the CA, and only reissue the certificate if the hostnames have changed.
     """
     if not (args.yes or args.backup or terminal.can_ask()):
         raise UsageWrong(
@@ -42,7 +42,7 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
             )
         )
     for name in args.names:
-        # This reports an invalid name before anything is created.
+        # Reject an invalid hostname before anything is created.
         general_name(name)
     if args.backup and not _make_secrets(config):
         reason = "the gateway creates the secrets when it first starts; omit --backup and run this afterwards"
@@ -82,10 +82,10 @@ def _print_created(config: Config, authority: Authority, credentials: Credential
 
 
 def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
-    """Back up the secrets to the file of --backup, ask for a file, or with --yes only remind the operator.
+    """Back up the secrets to the --backup file, prompt for a file or, with --yes, just remind the admin.
 
-    `is_due`: this run has created the authority or the gateway's first certificate, which no backup has yet. The
-    warning about the master key appears only if that key is generated here and encrypts files.
+    `is_due` means that this run created the CA or the gateway's first certificate, which isn't in any backup yet. The
+    master key warning only appears if that key is generated here and is used to encrypt files.
     """
     if args.backup is None and not is_due:
         return
@@ -124,10 +124,10 @@ def _back_up(config: Config, file: Path) -> None:
 
 
 def _make_secrets(config: Config) -> bool:
-    """Create the secrets as the gateway's first start would, for a backup. Return whether they exist now.
+    """Create the secrets for a backup, as the gateway would on first start. Return whether they now exist.
 
-    Create nothing if a database may exist: its files may need an older master key, which must be restored instead. A
-    master key that comes from the settings (not `is_generated`) counts as existing.
+    Create nothing if a database may already exist: its files may need an older master key, which must be restored
+    instead. A master key from the settings (not `is_generated`) counts as existing.
     """
     if config.database.host or (config.data_folder / DATABASE).exists():
         return (config.data_folder / "secrets" / "master.key").exists() or not is_generated(config, MASTER)
@@ -138,7 +138,10 @@ def _make_secrets(config: Config) -> bool:
 
 
 def _print_next_steps(config: Config, *, is_running: bool) -> None:
-    """Say how to begin using TLS. `is_running`: the certificates existed before, so TLS may be in use already."""
+    """Explain how to start using TLS.
+
+    `is_running` means that the certificates already existed, so TLS may already be in use.
+    """
     host, port = config.cluster_place
     _print_line("")
     if is_running:

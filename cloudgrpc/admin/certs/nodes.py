@@ -1,4 +1,4 @@
-"""`certs invite`, `revoke` and `list`: manage the nodes' join codes and certificates through the gateway."""
+"""`certs invite`, `revoke` and `list`: manage node join codes and certificates through the gateway."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
 
 
 def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Request a single-use join code for a node, and print it or save it to the file of --to.
+    """Request a single-use join code for a node, and print it or save it to the --to file.
 
-    With --line the result is the whole shell command for the new machine, which contains the code. --capacity limits
-    the storage that the node may offer.
+    With --line, the output is the full shell command for the new machine, including the code. --capacity limits how
+    much storage the node can provide.
     """
     if args.to and args.to.exists():
         raise NameTaken.told(TAKEN.format(path=args.to))
@@ -43,7 +43,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         reply = gateway.call(gateway.admin.InviteNode, request)
     setup_line = reply.line or "sudo cloudgrpc setup node --join -"
     if args.to:
-        # With --to, the code stays off the screen.
+        # With --to, don't show the code on screen.
         setup_line = setup_line.replace(f"echo {reply.code} | ", "")
     # Print only the code to stdout, so that it can be redirected to a file.
     for line in [
@@ -68,9 +68,11 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 
 def _save(path: Path, code: str) -> None:
-    """Write the join code to a new file that only this user can read. Raises: NameTaken, LocalFile.
+    """Write the join code to a new file that only the current user can read.
 
-    If the user redirected stdout to a file instead, other users might be able to read it.
+    A file created by redirecting stdout might be readable by other users.
+
+    Raises: NameTaken, LocalFile.
     """
     try:
         private_files.write_new(path, f"{code}\n".encode())
@@ -83,7 +85,7 @@ def _save(path: Path, code: str) -> None:
 
 
 def _warnings(address: str) -> list[str]:
-    """Return a warning if the gateway's address in a join code is a loopback address, which others cannot reach."""
+    """Return a warning if a join code's gateway address is a loopback address, unreachable from elsewhere."""
     host = address.rpartition(":")[0].strip("[]")
     try:
         is_here = ipaddress.ip_address(host).is_loopback
@@ -102,7 +104,7 @@ def _warnings(address: str) -> list[str]:
 
 
 def _way_without_proxy(config: Config) -> list[str]:
-    """Return what a box must reach, if the drive has no public name."""
+    """Describe the host and ports that a remote node must reach if the server has no public hostname."""
     host = home_address.followed(config).cluster.gateway_host
     if not host:
         return []
@@ -117,7 +119,7 @@ def _way_without_proxy(config: Config) -> list[str]:
 
 
 def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Revoke a node's valid certificates (`is_good`) and unused join codes, after a confirmation."""
+    """Revoke a node's valid certificates (`is_good`) and unused join codes, after asking for confirmation."""
     terminal.check_can_ask(args)
     key = admin_key(config)
     node_id = args.node_id
@@ -144,9 +146,10 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 
 def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Print the certificates, the unused join codes and the authorities. Without --all, only each node's newest.
+    """Print the certificates, unused join codes and CAs.
 
-    `nodes_behind` are the nodes that may not have received the current list of authorities yet.
+    Without --all, only each node's latest certificate is shown. `nodes_behind` lists the nodes that may not have
+    received the current list of CAs yet.
     """
     key = admin_key(config)
     with gateway_of(config, role_args) as gateway:
@@ -200,7 +203,7 @@ def _until(certificate: pb.CertificateInfo) -> str:
 
 
 def _facts(listing: pb.ListCertificatesResponse, shown: list[pb.CertificateInfo]) -> dict[str, object]:
-    """Return certificates, join codes and authorities as JSON data. Times are in UTC, and null means never."""
+    """Return certificates, join codes and CAs as JSON data. Times are in UTC, and null means never."""
     return {
         "certificates": [
             {

@@ -1,4 +1,4 @@
-"""`admin access-key …`: create access keys for service accounts, and list and end those of any account."""
+"""`admin access-key ...`: create access keys for service accounts, and list or revoke any account's keys."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 QUOTA = "quota"
-# This word in place of a size lets a quota follow the disks.
+# The keyword to use instead of a size, to make a quota follow disk capacity.
 DISKS = "disks"
 USER = "user"
 CHANGE = re.compile(r"[-+]\s*\d.*", re.DOTALL)
@@ -35,7 +35,7 @@ WILL_BE_READ_ONLY = "The account uses more than its new quota, so it will be rea
 
 @dataclass(frozen=True)
 class QuotaChange:
-    """A new quota of `size` bytes or, if `is_change`, a change of the current quota by `size` bytes."""
+    """A new quota of `size` bytes or, if `is_change` is set, an adjustment of `size` bytes to the current quota."""
 
     size: int
     is_change: bool
@@ -45,7 +45,7 @@ class QuotaChange:
 
 
 def quota_change(word: str) -> QuotaChange:
-    """Parse a quota, such as 500MB, or a change of the quota, such as +1GB. Raises: argparse.ArgumentTypeError."""
+    """Parse a quota, such as 500MB, or an adjustment, such as +1GB. Raises: argparse.ArgumentTypeError."""
     text = plain_number(word)
     sign, amount = (text[0], text[1:].strip()) if CHANGE.fullmatch(text) else ("", text)
     if re.fullmatch(r"[0-9., ']+", amount) and amount.strip("0.,"):
@@ -63,8 +63,8 @@ def whole_size(word: str) -> int:
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
-    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
-    # Add a space, because argparse would read -1GB as an option.
+    """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
+    # Prepend a space so that argparse doesn't treat -1GB as an option.
     arguments = [f" {word}" if CHANGE.fullmatch(word) else word for word in words[1:]]
     parser = parser_of(words[0])
     args: argparse.Namespace = parser.parse_args(arguments)
@@ -160,10 +160,10 @@ def _add_who(parser: Parser) -> None:
 
 
 def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
-    """Change an account's quota after a preview and a confirmation.
+    """Change an account's quota, after showing a preview and asking for confirmation.
 
-    The gateway refuses the change if the quota is no longer the one that was previewed. `promised_bytes` is the sum
-    of all quotas, and `promisable_bytes` is the pool's limit for that sum.
+    The gateway rejects the change if the quota has changed since the preview. `promised_bytes` is the total of all
+    quotas, and `promisable_bytes` is the pool's limit on that total.
     """
     terminal.check_can_ask(args)
     before = client.account(args.who)
@@ -202,7 +202,7 @@ def _promised(promised: int, pool: pb.SetQuotaResponse | pb.SystemStatusResponse
 
 
 def _disable(client: AdminClient, args: argparse.Namespace) -> None:
-    """Disable an account after a confirmation. For a disabled account, only a new reason makes a change."""
+    """Disable an account after confirmation. If it's already disabled, only the reason can be changed."""
     terminal.check_can_ask(args)
     before = client.account(args.who)
     if before.disabled_at and args.reason in {"", before.disabled_reason}:

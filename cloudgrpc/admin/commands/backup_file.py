@@ -1,6 +1,6 @@
-"""Write a backup to the operator's computer, and verify a backup before it is restored.
+"""Save a backup on the admin's computer, and verify a backup before restoring it.
 
-An interrupted download leaves no incomplete file under the name of the backup.
+An interrupted download never leaves a partial file under the backup's name.
 """
 
 from __future__ import annotations
@@ -29,37 +29,37 @@ PIECE_BYTES = 1 << 20
 
 @dataclass(frozen=True)
 class Content:
-    """The facts about a backup, from its header and its rows."""
+    """A summary of a backup, taken from its header and rows."""
 
-    # The time is in the format of RFC 3339, in UTC.
+    # An RFC 3339 timestamp in UTC.
     made_at: str
     cluster_id: str
-    # This version of CloudGrpc wrote the backup.
+    # The CloudGrpc version that wrote the backup.
     program: str
     engine: str
     size: int
-    # This counts the rows of each table.
+    # The number of rows in each table.
     rows: dict[str, int]
 
 
 def check_target(path: Path, may_replace: bool) -> None:
-    """Check that a backup may be written to `path`.
+    """Check that a backup can be written to `path`.
 
-    Raises: NameTaken; LocalFile if it is not a regular file.
+    Raises: NameTaken; LocalFile if the path isn't a regular file.
     """
     if not os.path.lexists(path):
         return
     if not may_replace:
         raise NameTaken.told(f"{path} already exists. Use --force to overwrite it.")
-    # Replacing a device such as /dev/null would harm other programs.
+    # Replacing a device such as /dev/null would break other programs.
     if not (path.is_file() or path.is_symlink()):
         raise LocalFile(path=path, reason="isn't a regular file")
 
 
 def write(path: Path, pieces: Iterable[bytes]) -> Content:
-    """Write a backup to `path`, verify it, and return the facts about it.
+    """Write a backup to `path`, verify it and return its summary.
 
-    Replace an existing file only when the whole backup is on disk.
+    An existing file is only replaced once the whole backup is on disk.
 
     Raises: BackupUnreadable, LocalFile.
     """
@@ -70,10 +70,12 @@ def write(path: Path, pieces: Iterable[bytes]) -> Content:
 
 
 def read(path: Path) -> Content:
-    """Verify a backup with all its rows, and return the facts about it. Raises: BackupUnreadable, LocalFile.
+    """Verify a backup, including every row, and return its summary.
 
-    The first pass checks the checksum at the file's end (the seal). The second parses what precedes it, and counts
-    the rows of each table.
+    The first pass verifies the checksum at the end of the file (the seal). The second parses everything before the
+    checksum and counts the rows in each table.
+
+    Raises: BackupUnreadable, LocalFile.
     """
     with _local_errors(path):
         size = path.stat().st_size
@@ -91,7 +93,7 @@ def read(path: Path) -> Content:
 
 
 def pieces(path: Path, meter: Meter) -> Iterator[bytes]:
-    """Yield the content of a backup piece by piece. Report the progress to `meter`. Raises: LocalFile."""
+    """Yield a backup file in blocks, reporting progress to `meter`. Raises: LocalFile."""
     with _local_errors(path):
         for piece in _pieces(path, path.stat().st_size):
             yield piece
@@ -99,7 +101,7 @@ def pieces(path: Path, meter: Meter) -> Iterator[bytes]:
 
 
 def _verified(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the pieces of a backup unchanged, then verify the checksum at the end. Raises: BackupUnreadable."""
+    """Yield a backup's blocks unchanged, then verify the trailing checksum. Raises: BackupUnreadable."""
     seal = backup_format.Seal()
     for piece in pieces:
         seal.update(piece)

@@ -1,7 +1,7 @@
-"""`admin payment claims|confirm|attach|refuse`: decide about the transfers that buyers say to have sent.
+"""`admin payment claims|confirm|attach|refuse`: review the transfers that customers say they have sent.
 
-`confirm` takes what a line of the operator's statement has, the transaction ID and the amount, and finds the claim
-itself. So a script can pass it every line, and can repeat that.
+`confirm` takes the transaction ID and amount from a line of the admin's statement, and looks up the claim itself. This
+lets a script pass in every line of a statement, and safely do so again.
 """
 
 from __future__ import annotations
@@ -83,7 +83,10 @@ def add_subcommands(actions: Actions) -> None:
 
 
 def whole_amount(typed: str, currency: str) -> int:
-    """Read an amount as its currency is written, and drop the cents, which no price has. Raises: UsageWrong."""
+    """Parse an amount in the currency's notation, dropping any cents because prices are whole numbers.
+
+    Raises: UsageWrong.
+    """
     amount = amounts.typed(typed, currency)
     if amount is None or not (amount == 0 or 1 <= amount <= MAX_PRICE_XAF):
         raise UsageWrong(reason=f"{typed!r} isn't a valid amount in {currency}; enter a number such as 1500")
@@ -136,7 +139,7 @@ def _refuse(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _claimed(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
-    """Return the payment that has used a transaction up, or else its only open claim.
+    """Return the payment that already used a transaction, or else the only open claim for it.
 
     Raises: PaymentUnknown, RivalClaims.
     """
@@ -152,7 +155,7 @@ def _claimed(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
 
 
 def _row(claim: pb.PaymentClaim) -> list[str]:
-    """Return a claim's table row. Buyers wrote some of the cells, so each is made safe for the terminal."""
+    """Return a claim's table row. Cells are sanitised for the terminal, as some contain customer input."""
     payment = claim.payment
     notes = [f"paid from {payment.payer}"] if payment.payer else []
     if claim.rival_payment_ids:

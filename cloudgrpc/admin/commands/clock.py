@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
-    """Parse the words of the subcommand. Raises: UsageWrong; SystemExit for --help."""
+    """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
     args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
     if args.force and not args.confirm:
         raise UsageWrong(reason="--force requires --confirm")
@@ -43,10 +43,12 @@ def parser_of(subcommand: str) -> Parser:
 
 
 def _clock(client: AdminClient, args: argparse.Namespace) -> None:
-    """Show the cluster's time beside this computer's, and with --confirm declare it right.
+    """Show the cluster's time next to this computer's. With --confirm, confirm that it's correct.
 
-    After its clock has jumped, the cluster deletes nothing that has expired until an operator confirms the time.
-    Without --force, the confirmation is refused if this computer's clock disagrees. Raises: ClockDiffers.
+    After a clock jump, the cluster doesn't delete expired data until an admin confirms the time. The confirmation is
+    rejected if this computer's clock disagrees, unless --force is given.
+
+    Raises: ClockDiffers.
     """
     status = client.status()
     if args.json:

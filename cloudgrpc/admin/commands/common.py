@@ -1,4 +1,4 @@
-"""Functions that several admin subcommands use: common options, confirmation, and waiting with a progress line."""
+"""Helpers shared by the admin subcommands: common options, confirmation prompts and progress polling."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     Handler = Callable[[AdminClient, argparse.Namespace], int | None]
 
 POLL_S = 1.0
-# While waiting, ignore these errors: the gateway may be restarting, and the cluster continues its work.
+# Errors to ignore while polling: the gateway may be restarting, and the cluster carries on with the task.
 AWAY = (Unavailable, TooSlow, TooMany)
 
 
@@ -44,15 +44,15 @@ def confirm_unless_yes(args: argparse.Namespace, lines: Sequence[str], question:
 
 
 def print_status(line: str) -> None:
-    """Print a line that may contain text from other users, without control characters."""
+    """Print a line that may contain other users' input, without its control characters."""
     print(render.printable(line))
 
 
 def watch(look: Callable[[], str], what: str) -> None:
-    """Poll the progress of work that the cluster does in the background, and show it until the work is finished.
+    """Poll a background task in the cluster and show its progress until it finishes.
 
-    `look` returns the progress in words, or "" at the end. Ctrl-C stops only the waiting, and raises CareLeft, which
-    says that the work named `what` continues. Other errors of `look` are raised, except those in AWAY.
+    `look` returns a progress message, or "" when the task is done. Its errors propagate, except those in `AWAY`. Ctrl-C
+    only stops the waiting: it raises CareLeft, which tells the user that the task named by `what` is still running.
     """
     line = terminal.ProgressLine()
     try:

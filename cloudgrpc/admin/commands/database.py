@@ -1,4 +1,6 @@
-"""`admin check`, `backup`, `restore` and `reconcile`: compare the metadata with the nodes, save it, and restore it."""
+"""`admin check`, `backup`, `restore` and `reconcile`: check the metadata against the nodes, back it up and
+restore it.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,8 @@ BACKUP = "backup"
 RESTORE = "restore"
 RECONCILE = "reconcile"
 PROGRESS = "progress"
-# How many chunks `check` lists of each level that the cluster settles automatically. The summary counts them all.
+# The maximum number of chunks that `check` lists for each level that the cluster resolves automatically. The summary
+# still counts them all.
 LISTED = {"note": 0, "missing": 10}
 LABEL_LETTERS = 14
 APART = """The backup doesn't include secrets. Without master.key, files can't be read, and
@@ -65,7 +68,7 @@ def _backup_parser() -> Parser:
         "file", metavar="FILE", type=Path, help="file to create on this computer; only you will be able to read it"
     )
     parser.add_argument("--force", action="store_true", help="replace FILE if it exists")
-    # A backup needs no confirmation. Accept --yes anyway, so that scripts can add it to every subcommand.
+    # Backups don't need confirmation, but accept --yes anyway so that scripts can pass it to every subcommand.
     parser.add_argument("--yes", action="store_true", help=argparse.SUPPRESS)
     return parser
 
@@ -109,10 +112,10 @@ def _reconcile_parser() -> Parser:
 
 
 def _check(client: AdminClient, args: argparse.Namespace) -> int:
-    """Print the findings of the gateway's check as they arrive, then the summary, and return the exit code.
+    """Print the gateway's findings as they arrive, followed by a summary, and return the exit code.
 
-    Routine findings are about single chunks that the cluster repairs or deletes automatically. Without --verbose,
-    only LISTED of them are printed for each level, because the summary counts them all.
+    Routine findings concern individual chunks that the cluster repairs or deletes automatically. The summary counts
+    them all, so without --verbose, `LISTED` limits how many are printed for each level.
     """
     line = terminal.ProgressLine()
     findings: list[dict[str, str]] = []
@@ -146,10 +149,10 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
 
 
 def check_code(summary: pb.CheckSummary) -> int:
-    """Return the exit code of `admin check` for the worst problem.
+    """Return the `admin check` exit code for the most serious problem.
 
-    An unreachable node counts more than missing copies, because it could hide any other problem. Only lost chunks are
-    worse.
+    An unreachable node is more serious than missing copies, because it could be hiding any other problem. Only lost
+    chunks are worse.
     """
     if summary.lost:
         return Exit.LOST
@@ -249,10 +252,10 @@ def _rows(rows: dict[str, int]) -> list[str]:
 
 
 def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
-    """Show how far a restored, read-only drive was compared with its nodes and payments, and with --open open it.
+    """Show the progress of the node and payment checks after a restore. With --open, allow writes again.
 
-    --force accepts writes again even if that comparison is not finished. The warning is about links and shares that
-    had ended after the backup and that the restore may have brought back.
+    --force allows writes even if the checks haven't finished. The output warns that the restore may have brought back
+    links and shares that were revoked after the backup.
     """
     if args.force and not args.open:
         raise UsageWrong(reason="--force requires --open")
@@ -321,7 +324,7 @@ def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
 
 
 def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
-    """Describe how far a restored drive is checked: a summary, the lost files, and the payments that nobody claims."""
+    """Describe the progress of the checks after a restore: a summary, lost files and unmatched payments."""
     lost = f"{render.count(reply.files_lost, 'file')}, {render.count(reply.chunks_lost, 'chunk')}"
     facts = [
         ("Restored", render.local_time(reply.restored_at)),
@@ -333,7 +336,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     ]
     lines = [f"{label:<{LABEL_LETTERS}}{words}" for label, words in facts if words]
 
-    # The reply names only some of the lost files.
+    # The response lists only some of the lost files.
     lines += [f"  {file}" for file in reply.files]
     unnamed_count = reply.files_lost - len(reply.files)
     if reply.files and unnamed_count > 0:
@@ -355,11 +358,15 @@ def _payment_words(reply: pb.ReconcileClusterResponse) -> str:
 def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
     """Return the progress of `admin reconcile` as JSON data. Times are in UTC.
 
-    is_open: the drive accepts writes again.
-    files: some of the lost files, with owner and path.
+    is_open: whether the server accepts writes again.
+
+    files: some of the lost files, with their owners and paths.
+
     later_chunks: chunks on the nodes that belong to files stored after the backup.
-    payments_unknown: payments that Campay has, and whose account or tier is unknown.
-    newer_state_at: the time of a newer state on the nodes, which --use-nodes restores.
+
+    payments_unknown: payments reported by Campay whose account or tier is unknown.
+
+    newer_state_at: the timestamp of newer data on the nodes, which --use-nodes restores.
     """
     return {
         "is_open": reply.is_open,

@@ -1,4 +1,6 @@
-"""`admin forwarder …`: connect the app that forwards the operator's payment SMS, and set what it may confirm."""
+"""`admin forwarder ...`: connect the app that forwards the admin's payment SMS messages, and set what it can
+confirm.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`admin import FOLDER --to ADDRESS`: copy a folder of this server into a person's drive."""
+"""`admin import FOLDER --to ADDRESS`: copy a folder on this server into a user's drive."""
 
 from __future__ import annotations
 
@@ -70,12 +70,12 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
     try:
         email = client.account(args.to).email
     except UserUnknown as error:
-        # The gateway's own sentence is always English.
+        # Raise a new error so that it's translated. The gateway's message is always in English.
         raise UserUnknown(user=args.to) from error
 
     with _session(client, args, email, folder) as session:
         _tell(args, [tr("Reading {folder}…", folder=folder)])
-        # All files of an export were in a drive, so none is a leftover.
+        # Every file in an export came from a drive, so don't skip any as leftover system files.
         tree = source.scan(folder, source.Skipped(own_folders, keeps_leftovers=exported is not None))
         plan = planning.compare(session, tree, original_names)
         free = space.measure(client, session, plan)
@@ -96,7 +96,10 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
 
 @contextmanager
 def _session(client: AdminClient, args: argparse.Namespace, email: str, folder: Path) -> Iterator[Session]:
-    """Act as the account during the block. Raises: ServerSecretsNeeded on another machine than the gateway's."""
+    """Provide a session for the account, and sign out on exit.
+
+    Raises: ServerSecretsNeeded if this isn't the gateway's machine.
+    """
     with args.invocation.as_service():
         key_file = file_of(args.settings, DIGEST)
         if key_file and not key_file.exists():
@@ -112,7 +115,7 @@ def _session(client: AdminClient, args: argparse.Namespace, email: str, folder: 
 
 
 def _tell(args: argparse.Namespace, lines: Iterable[str]) -> None:
-    """Print the lines. Beside JSON, only a person at a terminal gets them."""
+    """Print the lines. With --json, print them to stderr, and only if the terminal is interactive."""
     if not args.json or terminal.can_ask():
         for line in lines:
             print(render.printable(line), file=sys.stderr if args.json else sys.stdout, flush=True)

@@ -1,4 +1,4 @@
-"""`admin invite …`: list, send and withdraw invitations."""
+"""`admin invite ...`: list, send and revoke invitations."""
 
 from __future__ import annotations
 
@@ -59,10 +59,10 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
-    """Invite the addresses of the arguments, or nobody if one is unclear.
+    """Invite the email addresses in the arguments. If any of them can't be parsed, invite no one.
 
-    A list of several lines often has a heading or a pupil without an address. As in sharing, its clear addresses are
-    invited, and the other parts are reported afterwards.
+    Multi-line lists are the exception, because they often include a heading or a student with no email address. As with
+    sharing, the valid addresses are invited and the rest is reported afterwards.
     """
     texts = [_text_of(word) for word in args.emails]
     found = address_lists.parse("\n".join(texts), "EMAIL", INVITATIONS_AT_ONCE)
@@ -78,7 +78,8 @@ def _text_of(word: str) -> str:
         return typed_text.from_file(word, "The list")
     text = typed_text.from_argument(word, "EMAIL")
     try:
-        # An argument that is exactly one address is meant so, and the parser never doubts what stands in brackets.
+        # If the argument is exactly one email address, take it literally. The parser always accepts an address in angle
+        # brackets.
         return f"<{check_email(text)}>"
     except InvalidField:
         return text

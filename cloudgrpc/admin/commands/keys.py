@@ -1,6 +1,6 @@
-"""`admin key …`: create, list and revoke admin keys.
+"""`admin key ...`: create, list and revoke admin keys.
 
-Each key has a name, which events show, and a role, which limits what the key may do.
+Each key has a name, which appears in events, and a role, which limits what it can do.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def parser_of(_subcommand: str) -> Parser:
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
-    # Ask the question on stderr. Print only the key to stdout, so that it can be redirected to a file.
+    # Prompt on stderr and print only the key to stdout, so that it can be redirected to a file.
     if not common.confirm_unless_yes(args, [], f"Create a key named {args.name} that can {MAY[Role(args.role)]}?"):
         return
     key = client.add_key(args.name, args.role)

@@ -1,4 +1,4 @@
-"""`admin links …`: list and end public links."""
+"""`admin links ...`: list and disable public links."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin links"
 LINK = "link ID (as shown in a visitor's report) or URL"
 
-# This many links are listed before the question.
+# The maximum number of links listed before the confirmation prompt.
 MAX_SHOWN = 10
 
 
@@ -57,8 +57,8 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _end(client: AdminClient, args: argparse.Namespace) -> None:
-    """End one link, or all links of an account, after a confirmation that lists the first of them."""
-    # The link may be the argument of `end`, or the value of --link before it.
+    """Disable one link or all of an account's links, after listing the first few for confirmation."""
+    # The link can be passed as an argument to `end`, or with --link before `end`.
     link = args.named or args.link
     if not link and not args.user:
         raise UsageWrong(reason="specify a link, or use --user to specify an account")

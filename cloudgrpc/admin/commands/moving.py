@@ -1,4 +1,4 @@
-"""`admin move`: stop the drive for a move to another server, cancel that, or take the drive over on the new server."""
+"""`admin move`: make the server read-only for a move, cancel the move, or take over on the new server."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
-# The operator confirms each action of the RPC with its own question.
+# The confirmation prompt for each of the RPC's actions.
 QUESTIONS = {
     "stop": "Make the server read-only?",
     "cancel": "Allow changes again?",
@@ -40,10 +40,10 @@ def parser_of(subcommand: str) -> Parser:
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    """Run one step of a move after a confirmation.
+    """Run one step of a move, after confirmation.
 
-    "stop" makes the drive read-only and stores a last backup on the nodes, from which the new server does
-    "take_over". --force lets "cancel" succeed even if another server has taken over.
+    "stop" makes the server read-only and saves a final backup on the nodes, which the new server uses for "take_over".
+    With --force, "cancel" succeeds even if another server has already taken over.
     """
     action = _requested_action(args)
     if not common.confirm_unless_yes(args, [], QUESTIONS[action]):

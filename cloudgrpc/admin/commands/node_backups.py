@@ -1,4 +1,4 @@
-"""`admin backups`: list the backups that the gateway keeps on the nodes, make one, or restore one."""
+"""`admin backups`: list, create or restore the backups that the gateway stores on the nodes."""
 
 from __future__ import annotations
 
@@ -48,10 +48,11 @@ def parser_of(subcommand: str) -> Parser:
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    """List the metadata backups on the nodes, after making one with --now, or restore one.
+    """List the metadata backups on the nodes (creating one first with --now), or restore a backup.
 
-    A backup `is_whole` if the nodes were told to keep all chunks that it refers to. `nodes_suspect` hold pieces that
-    the gateway did not write, and `unreadable` counts later backups that no key of this gateway opens.
+    In the JSON output, `is_whole` means that the nodes were told to keep every chunk the backup refers to.
+    `nodes_suspect` lists nodes with backup data that the gateway didn't write, and `unreadable` counts newer backups
+    that none of this gateway's keys can decrypt.
     """
     if args.lost and not args.restore:
         raise UsageWrong(reason="--lost requires --restore")
@@ -90,16 +91,17 @@ def gap_line(made_at: str, gap_until: str) -> str:
 
 
 def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: argparse.Namespace) -> None:
-    """Restore the named or the newest backup from the nodes, after a confirmation.
+    """Restore the named or newest backup from the nodes, after confirmation.
 
-    "newest" is refused if an even later backup may exist, so the operator must then name the backup. If it is not
-    `is_whole`, the nodes may have deleted chunks that it refers to.
+    "newest" is rejected if an even newer backup might exist, in which case the admin must specify a backup by name.
+    Unless `is_whole` is set, the nodes may have deleted chunks that the backup refers to.
     """
     terminal.check_can_ask(args)
     chosen = next((one for one in listing.backups if args.restore in {NEWEST, one.name}), None)
     if args.restore == NEWEST:
         _check_is_newest(listing, args.lost)
-    # The end of an earlier list is no longer listed once the log has gone on, but the gateway may still find it.
+    # The latest restore point from an earlier listing is no longer listed once the change log has advanced, but the
+    # gateway may still be able to find it.
     name = chosen.name if chosen else args.restore
     title = f"Backup from {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
     lines = [title, "The gateway must be empty. After the restore, it will be read-only."]
@@ -110,7 +112,7 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
 
 
 def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str]) -> None:
-    """Check that the first listed moment is certainly the newest. Raises: NoBackupFound, NodesTooFew."""
+    """Check that the first restore point is definitely the newest. Raises: NoBackupFound, NodesTooFew."""
     if not listing.backups:
         raise NoBackupFound
     first = listing.backups[0]
@@ -122,7 +124,7 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
 
 
 def _doubts(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
-    """Return the reasons for which there may be a later backup than those listed."""
+    """Return the reasons why there might be a newer backup than those listed."""
     awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
     missing = f"These nodes aren't responding and may have a newer backup: {', '.join(awaited_ids)}."
     later = render.count(listing.unreadable, "newer backup")

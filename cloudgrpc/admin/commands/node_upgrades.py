@@ -1,6 +1,7 @@
-"""`admin node upgrade`: bring nodes to the release that the server offers.
+"""`admin node upgrade`: upgrade nodes to the release that the server offers.
 
-The command only asks for the upgrades and reports on them. The gateway carries them out, also without this terminal.
+The command only requests the upgrades and reports on them. The gateway carries them out, even if this terminal is
+closed.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.subcommands import Actions
 
-# `--wait` stops waiting for a node that has been silent for this long. A node may be silent during its whole trial.
+# How long a node can go without a heartbeat before `--wait` gives up on it. A node may send none for the whole time
+# that it's testing a new release.
 SILENCE_S = 600
 WORDS = "Upgrade nodes to the server's release, one at a time. Files stay readable, and failed upgrades roll back."
 
@@ -37,10 +39,10 @@ def add(actions: Actions, prog: str) -> None:
 
 
 def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
-    """Request or cancel the upgrade of the named nodes, or of all, and report which still run another version.
+    """Request or cancel upgrades for the given nodes (or all), and list those still on another version.
 
-    Only nodes that allow upgrades from the server, or whose upgrade has failed, are asked. Return the exit code,
-    which is 1 if an upgrade has failed.
+    An upgrade is only requested for nodes that allow upgrades from the server or whose last upgrade failed. Return the
+    exit code, which is 1 if an upgrade has failed.
     """
     listing = client.node_listing()
     wanted = listing.offered_version
@@ -68,7 +70,7 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
 
 
 def _print_behind(nodes: list[pb.NodeInfo], upgrade_line: str) -> None:
-    """Say why each of these nodes still runs another version, and what the operator can do."""
+    """Explain why each node is still on another version, and what the admin can do about it."""
     for node in nodes:
         common.print_status(f"{node.node_id} ({node_text.version(node)}, {node.status}): {node_text.upgrade(node)}")
     if any(node.upgrade in RUNNING for node in nodes):
@@ -78,6 +80,6 @@ def _print_behind(nodes: list[pb.NodeInfo], upgrade_line: str) -> None:
 
 
 def _progress(client: AdminClient, node_ids: set[str]) -> str:
-    """Return one line about the running upgrades, or "" when none is left to wait for."""
+    """Return a progress line for the running upgrades, or "" if there's nothing left to wait for."""
     heard = [node for node in client.nodes() if node.node_id in node_ids and node.heartbeat_age_s < SILENCE_S]
     return "; ".join(f"{node.node_id} {node_text.upgrade(node)}" for node in heard if node.upgrade in RUNNING)

@@ -1,4 +1,4 @@
-"""`admin node …`, `admin repair` and `admin scrub`: manage the storage nodes and the chunks on them."""
+"""`admin node ...`, `admin repair` and `admin scrub`: manage storage nodes and their chunks."""
 
 from __future__ import annotations
 
@@ -45,7 +45,8 @@ def _node_parser() -> Parser:
         """,
     )
     actions = Actions(parser, lambda _: parser.print_help())
-    # `added` is argparse's subparsers action. Once it is required, the fallback that prints the help never runs.
+    # `added` is argparse's subparsers action. Making it required means that the fallback above, which prints the help,
+    # never runs.
     actions.added.required = True
     words = "Stop storing new chunks on a node and move its chunks to other nodes. Files stay readable."
     drain = _add(actions, "drain", words, f"{prog} drain node3 --wait")
@@ -64,7 +65,7 @@ def _node_parser() -> Parser:
     limit = _add(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
     limit.set_defaults(handler=_limit)
     limit.add_argument("size", metavar="SIZE", type=whole_size, help="size limit, such as 500GB; 0GB for no limit")
-    # Proofs show that a node still stores its chunks. Its share of new chunks grows as it passes them.
+    # Storage proofs show that a node still has its chunks. The more proofs it passes, the more new chunks it receives.
     words = (
         "Trust a node again after it failed storage proofs. Like a new node, it gets more chunks as it passes proofs."
     )
@@ -74,7 +75,7 @@ def _node_parser() -> Parser:
 
 
 def _add(actions: Actions, name: str, words: str, examples: str) -> Parser:
-    """Add an action with the arguments that all have: the node's ID and --yes."""
+    """Add an action with the common arguments: the node ID and --yes."""
     parser = actions.add(name, lambda _: None, words, examples)
     parser.add_argument("node_id", metavar="ID", help="node name, such as node3")
     add_yes(parser)
@@ -107,7 +108,7 @@ def _scrub_parser() -> Parser:
 
 
 def _drain(client: AdminClient, args: argparse.Namespace) -> None:
-    """Start to move all chunks off a node, or report on its running drain. With --wait, wait until it is empty."""
+    """Start draining a node, or report on a drain in progress. With --wait, wait until it's empty."""
     terminal.check_can_ask(args)
     nodes = {node.node_id: node for node in client.nodes()}
     node = nodes.get(args.node_id) or client.node(args.node_id)
@@ -145,7 +146,7 @@ def drain_preview(node: pb.NodeInfo, nodes: Sequence[pb.NodeInfo]) -> list[str]:
 def _drain_words(client: AdminClient, node_id: str) -> str:
     """Describe the progress of a drain.
 
-    Return "" if no copies are left to move, or if the node is no longer being drained.
+    Return "" if there are no copies left to move, or if the node is no longer being drained.
     """
     node = next((each for each in client.nodes() if each.node_id == node_id), None)
     if node is None or not node.draining_since:
@@ -196,10 +197,10 @@ def _trust(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
-    """Remove a node from the cluster, after a dry run has shown what would be lost.
+    """Remove a node from the cluster, after a dry run that shows what would be lost.
 
-    A node that still has copies needs --lost. If some of them are the last good ones, the operator must also type the
-    node's name.
+    Removing a node that still has copies requires --lost. If any of them is the last intact copy of a chunk, the admin
+    must also type the node's name.
     """
     terminal.check_can_ask(args)
     node = client.node(args.node_id)
@@ -226,7 +227,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
-    """Describe which files are lost if the node is removed."""
+    """Describe the files that would be lost by removing the node."""
     if not reply.copies:
         return ["The node has no chunks."]
     if not reply.chunks_lost:
@@ -241,7 +242,7 @@ def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
 
 
 def _repair(client: AdminClient, args: argparse.Namespace) -> None:
-    """Start a repair of missing copies. --now also replaces the copies on nodes that have just gone offline."""
+    """Start repairing missing copies. With --now, also replace copies on nodes that just went offline."""
     hasty = " It won't wait for nodes that just went offline." if args.now else ""
     if not common.confirm_unless_yes(args, [f"The repair will start immediately.{hasty}"], "Start repair?"):
         return
@@ -255,9 +256,9 @@ def _repair(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
-    """Start a scrub of one node or all. With --wait, follow the online ones and report their damaged copies.
+    """Start scrubbing one node or all nodes. With --wait, wait for online nodes and report any damage.
 
-    `before` keeps the time of each node's last scrub, whose change shows that the new one has finished.
+    `before` records when each node was last scrubbed. That timestamp changes when the new scrub finishes.
     """
     terminal.check_can_ask(args)
     before = {node.node_id: node for node in ([client.node(args.node_id)] if args.node_id else client.nodes())}
@@ -285,9 +286,9 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:
-    """Describe the progress of the scrubs on the nodes in `waited`. Return "" if all of them have finished.
+    """Describe the scrub progress of the nodes in `waited`, or return "" if they have all finished.
 
-    A node has finished when the time of its last scrub differs from that in `before`.
+    A node has finished once its last scrub time differs from the one in `before`.
     """
     running = []
     for node in client.nodes():

@@ -1,7 +1,7 @@
-"""`admin payment …`: correct a single payment.
+"""`admin payment ...`: correct an individual payment.
 
-An operator can get its status from Campay, set its reference, mark it as refunded, or close it. `claims` adds the
-subcommands for transfers.
+An admin can fetch its status from Campay, set its reference, mark it as refunded or close it. The `claims` module adds
+the subcommands for transfers.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ PAY_BACK = "This doesn't send any money. Refund the customer through the mobile 
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    """Ask for confirmation, then run a subcommand.
+    """Ask for confirmation, then run the subcommand.
 
-    Raises: UsageWrong if there is neither --yes nor a terminal; errors of the gateway.
+    Raises: UsageWrong if there is neither --yes nor a terminal; any error from the gateway.
     """
     terminal.check_can_ask(args)
     payment = client.payment(args.payment_id)
@@ -101,7 +101,10 @@ def _reference(client: AdminClient, before: pb.PaymentRecord, args: argparse.Nam
 
 
 def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespace) -> None:
-    """Mark a payment as refunded, and print the effect. No money moves, so the operator is told to pay it back."""
+    """Mark a payment as refunded and print the result.
+
+    This doesn't transfer any money, so remind the admin to pay the customer back.
+    """
     reply = client.refund_payment(before.payment_id, args.reason)
     payment = reply.payment
     if payment.is_gift:
@@ -128,7 +131,7 @@ def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:
     was = receipt.status_words(before)
     now = receipt.status_words(after)
     change = f"is still {now}" if was == now else f"was {was} and is now {now}"
-    # Omit the message of an open payment, because it is written for the buyer.
+    # Omit an open payment's message, because it's addressed to the customer.
     message = "" if after.status in OPEN else f" {after.message}"
     print(render.printable(f"Payment {short(after)} {change}.{message}"))
     if after.attention:

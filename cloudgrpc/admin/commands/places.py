@@ -1,4 +1,4 @@
-"""`admin places …`: list, add and remove the operator's own numbers, to which buyers send money."""
+"""`admin places ...`: list, add and remove the payment numbers that customers send money to."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`admin retry-previews`: queue the previews and the small copies of videos again that have failed."""
+"""`admin retry-previews`: requeue previews and small video copies that failed to generate."""
 
 from __future__ import annotations
 

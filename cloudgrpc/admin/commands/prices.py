@@ -84,7 +84,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         raise UsageWrong(reason=str(error)) from error
     former = _words(before, currency) if before else "new"
     if common.confirm_unless_yes(args, [f"{former} -> {_words(tier, currency)}"], "Sell this tier?"):
-        # Read again, because another operator may have changed other tiers during the question.
+        # Fetch the tiers again, because another admin may have changed other tiers while the prompt was open.
         _print(client.set_tiers((_tiers(client) | {args.tier: tier}).values(), currency))
 
 
@@ -99,7 +99,7 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
     lines = [_words(tier, currency) for tier in example.values()]
     lines.append("These prices are only examples. Check them against your costs.")
     if common.confirm_unless_yes(args, lines, "Sell these tiers too?"):
-        # Existing tiers with the same ID as an example stay as the operator set them.
+        # If an existing tier has the same ID as an example, keep the admin's version.
         tiers = _tiers(client)
         _print(client.set_tiers((tiers | example | tiers).values(), currency))
 
@@ -128,7 +128,7 @@ def _facts(tier: pb.TierSetting | Tier) -> dict[str, Any]:
 
 
 def _currency(site: pb.SiteResponse) -> str:
-    """Return the drive's currency. A gateway before 0.5.0 names none."""
+    """Return the server's currency, or the default for gateways before 0.5.0, which don't report one."""
     return site.settings.currency or DEFAULT_CURRENCY
 
 

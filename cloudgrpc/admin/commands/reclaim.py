@@ -1,4 +1,4 @@
-"""`admin reclaim`: free the disk space of permanently deleted files at once."""
+"""`admin reclaim`: immediately free the disk space used by permanently deleted files."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ def parser_of(subcommand: str) -> Parser:
 
 
 def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
-    """Delete unused chunks before their grace period ends, after a dry run has shown the gain and the loss.
+    """Delete unused chunks before their grace period ends, after a dry run that shows the effects.
 
-    The chunks are normally kept so that earlier backups of the metadata can still restore their files. The trash is
-    not touched. `until_us` limits the deletion to what the dry run has shown.
+    These chunks are normally kept so that earlier metadata backups can still restore their files. The trash isn't
+    affected. `until_us` limits the deletion to what the dry run showed.
     """
     price = client.reclaim(dry_run=True)
     if not price.disk_bytes:

@@ -1,4 +1,4 @@
-"""`admin reports …`: list the moderation queue of reported links, and decide about them."""
+"""`admin reports ...`: list and moderate reported links."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         total = format_size(traffic.sent_bytes)
         lines.append(f"Link traffic for {traffic.email}: {today} today, {total} in total")
 
-    # Visitors typed the notes, so they may contain sequences that would control the terminal.
+    # The notes are visitor input, so they may contain terminal escape sequences.
     for line in lines:
         print(render.printable(line))
 

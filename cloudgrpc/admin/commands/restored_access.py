@@ -1,4 +1,6 @@
-"""`admin restored-access`: list, end, suspend and resume the links, shares and accounts that a restore brought back."""
+"""`admin restored-access`: list, revoke, suspend and resume the links, shares and accounts that a restore
+brought back.
+"""
 
 from __future__ import annotations
 
@@ -50,15 +52,15 @@ def parser_of(_subcommand: str) -> Parser:
 
 
 def warning(client: AdminClient) -> list[str]:
-    """Return the lines that warn an operator of the access that a restore has brought back.
+    """Return the lines that warn the admin about access that a restore has brought back.
 
-    A backup does not know what was revoked after it. The change log has those revocations, which the gateway
-    applies again (`revocations`). `working` counts the restored links, shares and accounts that are not suspended.
+    A backup doesn't include revocations made after it. Those are in the change log, and the gateway reapplies them
+    (`revocations`). `working` counts the restored links, shares and accounts that aren't suspended.
     """
     try:
         state = client.restored_access(with_accounts=True, page_size=1)
     except NotOffered:
-        # An older gateway lacks this RPC.
+        # Older gateways don't have this RPC.
         return [UNKNOWN]
     working = state.working
     lines = [UNKNOWN, revocations_line(state.revocations), f"Restored from the backup: {_counted(working)}."]
@@ -68,7 +70,10 @@ def warning(client: AdminClient) -> list[str]:
 
 
 def revocations_line(counts: Mapping[str, int]) -> str:
-    """Say what the change log has revoked again. `counts` is as in ReviewRestoredAccessResponse."""
+    """Describe the revocations reapplied from the change log.
+
+    See ReviewRestoredAccessResponse for the format of `counts`.
+    """
     parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in Kind if kind in counts]
     if not parts:
         return f"{REVOKED}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
@@ -97,17 +102,17 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     for one in found:
         words = [f"{one.kind:<7}", one.owner_email, one.path, one.permission, one.shared_with_email]
         common.print_status("  ".join(filter(None, words)) + ("  (suspended)" if one.is_suspended else ""))
-    # One page suffices for the backup's time and the counts. `UNKNOWN` warns that access which ended after the backup
-    # stays ended only if the nodes have the journal.
+    # One page is enough to get the backup's time and the counts. `UNKNOWN` warns that access revoked after the backup
+    # only stays revoked if the nodes have the change log.
     state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {UNKNOWN}")
     print(f"Not suspended: {_counted(state.working)}. Suspended: {_counted(state.suspended)}.")
 
 
 def _change(client: AdminClient, args: argparse.Namespace) -> None:
-    """Suspend or resume the restored links and shares, and with --accounts the accounts, after a confirmation.
+    """Suspend or resume the restored links and shares (and accounts, with --accounts), after confirmation.
 
-    Only the counts of the replies are needed, so each page has a single entry.
+    Only the counts in the responses are needed, so the page size is 1.
     """
     terminal.check_can_ask(args)
     before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
@@ -131,9 +136,9 @@ def _change(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
-    """End the restored links and shares, and disable the accounts, that had ended according to a later backup.
+    """Disable the restored links, shares and accounts that a newer backup shows were no longer active.
 
-    The file of --later is not restored: `is_later` makes the gateway only compare with it.
+    The --later file isn't restored: with `is_later`, the gateway only uses it for comparison.
     """
     if args.user or args.accounts:
         raise UsageWrong(

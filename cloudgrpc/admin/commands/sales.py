@@ -1,4 +1,4 @@
-"""`admin sales`: report revenue, renewals and free against paid storage, or print all receipts as CSV."""
+"""`admin sales`: report revenue, renewals and free versus paid storage, or print all receipts as CSV."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ COLUMNS = (
     *("fee_xaf", "operator_reference", "amount", "currency", "place_name", "place_number", "is_gift"),
 )
 
-# A spreadsheet would run a cell that begins with one of these as a formula.
+# Spreadsheets evaluate a cell as a formula if it starts with one of these characters.
 FORMULA = ("=", "+", "-", "@")
 
 
@@ -96,7 +96,7 @@ def _facts(report: pb.ShopReportResponse) -> dict[str, object]:
 
 
 def _month_facts(month: pb.ShopMonth) -> dict[str, object]:
-    """Return the sales of one month in one currency. The keys that end in _xaf are the amounts' released names."""
+    """Return one month's sales in one currency. The _xaf keys are kept because they've been released."""
     return {
         **_picked(month, "month", "revenue_xaf", "payments", "refunded_xaf", "fees_xaf"),
         "currency": month.currency or DEFAULT_CURRENCY,

@@ -1,4 +1,4 @@
-"""`admin sign-in-link …`: give a person a link that signs in once, without any mail."""
+"""`admin sign-in-link ...`: create a single-use sign-in link for a user, without sending an email."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`admin site …`: choose the drive's country, who may join, and how it presents itself."""
+"""`admin site ...`: set the site's country, sign-up rules and branding."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ SETTINGS = (
     *("join", *LISTS, "name", "text", "terms_url", "logo"),
     *(*SELLER, *CONTACT, "server_countries", *OWN_TERMS, *REGION, "sells"),
 )
-# Each language has options of its own, such as --text-sw and --terms-sw. The protocol carries their texts in maps, so
-# this gives the map and the key for each option.
+# Each language has its own options, such as --text-sw and --terms-sw. The protocol sends these texts in map fields, so
+# each option is listed here with its field and key.
 TRANSLATIONS = {
     **{f"text_{code}": ("text_translations", code) for code in own_texts.besides_english()},
     **{f"terms_{code}": ("terms_translations", code) for code in own_texts.further_languages()},
@@ -177,7 +177,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
-    """Return the texts among the options' `values` and those of the named files, decoded."""
+    """Return the decoded text settings, from both `values` and the files named by the -file options."""
     texts = {
         name: typed_text.from_argument(value, name)
         for name, value in values.items()
@@ -196,7 +196,7 @@ def _texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
 
 
 def _proposed_region(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str, str]:
-    """Return the currency and the time zone of a new country, as far as the options do not give them."""
+    """Return the currency and time zone for a newly chosen country, except those set by an option."""
     code = values.get("country", "").upper()
     country = next((one for one in site.countries if one.country == code), None)
     if country is None or code == site.settings.country:
@@ -215,7 +215,7 @@ def _read_logo(path: Path) -> bytes:
             picture = file.read(LOGO_BYTES + 1)
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
-    # The picture is checked here, because an empty file would otherwise remove the logo.
+    # Validate the image here, because an empty file would otherwise remove the logo.
     logo_type(picture)
     return picture
 

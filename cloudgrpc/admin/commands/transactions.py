@@ -1,4 +1,4 @@
-"""`admin transactions …`: list the money that has arrived on the operator's numbers, and add her statements to it."""
+"""`admin transactions ...`: list the money received on the admin's payment numbers, and import statements."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin transactions"
 
-# This is more than the gateway accepts, so it reports a longer file with its own limit.
+# Higher than the gateway's limit, so that the gateway rejects an oversized file and reports its own limit.
 MAX_READ_BYTES = 800 << 10
 
 TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email"

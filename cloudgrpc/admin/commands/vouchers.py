@@ -1,4 +1,4 @@
-"""`admin voucher …`: list, create and revoke codes that are each worth a tier."""
+"""`admin voucher ...`: list, create and revoke vouchers, each of which can be redeemed for a tier."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The live dashboard for operators, which runs in a terminal."""
+"""The live admin dashboard, which runs in a terminal."""

@@ -1,4 +1,4 @@
-"""The dialog that leads through the steps of a change."""
+"""The dialog that guides the admin through the steps of an action."""
 
 from __future__ import annotations
 
@@ -75,11 +75,11 @@ class ActionDialog(ModalScreen[None]):
             self.dismiss()
 
     def _take(self, step: Callable[[], Step]) -> None:
-        """Run a step in a thread, because it may call the gateway, and post its result as a `Reached` message.
+        """Run a step in a thread, since it may call the gateway, and post the result as a `Reached` message.
 
-        The result is the next question, or a sentence that ends the dialog. An error ends it too.
+        The result is either the next prompt or a final message, which closes the dialog. An error also closes it.
         """
-        # The application shows the result, so that it appears even if the dialog is closed meanwhile.
+        # Notify through the app, so that the result still appears if the dialog has been closed in the meantime.
         notify = partial(self.app.notify, markup=False, timeout=10)
 
         def run() -> None:
@@ -93,7 +93,7 @@ class ActionDialog(ModalScreen[None]):
             self.post_message(self.Reached(following))
 
         self._show(WAITING)
-        # The thread is a daemon, because a call that hangs must not delay the exit.
+        # Use a daemon thread so that a hung request can't delay exit.
         threading.Thread(target=run, daemon=True).start()
 
     def _show(self, step: Choice | Prompt) -> None:

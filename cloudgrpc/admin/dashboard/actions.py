@@ -1,6 +1,6 @@
-"""The changes that the dashboard offers for what is under the cursor, with the questions of the subcommands.
+"""The dashboard's actions for the selected item, which use the same prompts as the subcommands.
 
-These functions call the gateway, so they run in a thread. Each returns the next step, or a sentence about the result.
+These functions call the gateway, so they run in a thread. Each returns the next step or a result message.
 """
 
 from __future__ import annotations
@@ -84,9 +84,10 @@ def _scrub(client: AdminClient, node_id: str) -> Step:
 
 
 def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
-    """Return the question before a node is removed, after a dry run. An offline node is removed as lost.
+    """Do a dry run, then return the confirmation step for removing a node.
 
-    An online node must be empty. If files would be lost, the operator must type the node's name.
+    An offline node is removed as lost, while an online node must be empty. If files would be lost, the admin must type
+    the node's name.
     """
     remove = partial(client.remove, node.node_id, lost=node.status == OFFLINE)
     preview = remove(dry_run=True)
@@ -112,7 +113,7 @@ def of_user(who: str, client: AdminClient) -> Step:
 
 
 def _ask_quota(client: AdminClient, user: pb.UserInfo, *faults: str) -> Step:
-    """Return a prompt for the new quota, which leads to a preview. `faults` say why the last input was refused."""
+    """Return a prompt for the new quota, followed by a preview. `faults` explains any rejected input."""
 
     def preview(typed: str) -> Step:
         try:

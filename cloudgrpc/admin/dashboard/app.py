@@ -1,4 +1,4 @@
-"""The dashboard's main class: it switches pages, handles keys, and passes the poller's results to the pages."""
+"""The dashboard's main class, which switches pages, handles keys and passes the poller's results to the pages."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 FEED_S = 0.25
 CLOCK_S = 1.0
 
-# A terminal with more lines than this shows more warnings.
+# The terminal height, in lines, at which more warnings are shown.
 TALL = 30
 
 KEYS = [
@@ -56,7 +56,7 @@ KEYS = [
 
 
 def run(client: AdminClient) -> None:
-    """Run the dashboard until the user exits. Raises: errors that a retry cannot fix, such as AdminKeyWrong."""
+    """Run the dashboard until the user exits. Raises: non-retryable errors, such as AdminKeyWrong."""
     app = Dashboard(client)
     error = app.run()
     if error is None and app.fault is not None:
@@ -68,7 +68,7 @@ def run(client: AdminClient) -> None:
 class Dashboard(App[CloudError | None]):
     TITLE = "CloudGrpc"
     ENABLE_COMMAND_PALETTE = False
-    # Nothing gets the focus automatically, because a hidden search field would receive the keys.
+    # Disable autofocus, or a hidden search field would capture key presses.
     AUTO_FOCUS = None
     CSS = """
     Screen { background: #10151f; }
@@ -94,7 +94,7 @@ class Dashboard(App[CloudError | None]):
     ]
 
     class Heard(Message):
-        """Carries a result from the poller's threads to the application."""
+        """A message that carries a result from the poller's threads to the app."""
 
         def __init__(self, news: News) -> None:
             super().__init__()
@@ -105,7 +105,7 @@ class Dashboard(App[CloudError | None]):
         self._client = client
         self._poller = Poller(client, lambda news: self.post_message(self.Heard(news)))
         self._snapshot: ClusterSnapshot | None = None
-        # The current page asks the gateway this question repeatedly.
+        # The request that is polled for the current page.
         self._question: Question | None = None
         self._link = Link.CONNECTING
         self._is_paused = False
@@ -135,10 +135,10 @@ class Dashboard(App[CloudError | None]):
         self._poller.stop()
 
     def _leave_with_terminal(self) -> None:
-        """Exit if the terminal was closed.
+        """Exit if the terminal has been closed.
 
-        The system may not send a signal for this. Textual would read from the closed terminal in an endless loop, and
-        keep one CPU core busy.
+        The OS doesn't always send a signal when this happens. Textual would then keep reading from the closed terminal
+        forever, tying up a CPU core.
         """
         if not self.is_headless and not os.isatty(sys.stdin.fileno()):
             self.exit()
@@ -147,12 +147,12 @@ class Dashboard(App[CloudError | None]):
         self._draw_head()
 
     def _fatal_error(self) -> None:
-        """Override Textual's method, which would print a traceback."""
+        """Override Textual's handler so that it doesn't print a traceback."""
         self._close_messages_no_wait()
 
     @property
     def fault(self) -> Exception | None:
-        """The unexpected exception that ended the dashboard, or None."""
+        """The unexpected exception that stopped the dashboard, or None."""
         return self._exception
 
     @property
@@ -216,11 +216,12 @@ class Dashboard(App[CloudError | None]):
     # Results from the poller
 
     def on_dashboard_heard(self, heard: Heard) -> None:
-        """Pass a result of the poller to the pages. An answer to a question that was replaced meanwhile is dropped.
+        """Pass a poller result to the pages, ignoring responses to requests that have since been replaced.
 
-        `Lost` means that the gateway does not answer for now, and `Over` that polling has ended with a fatal error.
+        `Lost` means that the gateway is temporarily not responding. `Over` means that polling has stopped with a fatal
+        error.
         """
-        # While the application is closing, parts of the screen are already gone.
+        # While the app is shutting down, some widgets have already been removed.
         if not self.is_running:
             return
         match heard.news:
@@ -236,7 +237,7 @@ class Dashboard(App[CloudError | None]):
                 self.exit(error)
 
     def _pulsed(self, snapshot: ClusterSnapshot) -> None:
-        """Show a new snapshot of the cluster on all pages, and mark the connection as live."""
+        """Show a new cluster snapshot on all pages and mark the connection as live."""
         self._snapshot = snapshot
         self._link = Link.LIVE
         self._seen_at = _clock()
@@ -260,7 +261,7 @@ class Dashboard(App[CloudError | None]):
                 page.happened(events)
 
     def _draw_head(self) -> None:
-        # Timers and resizes can call this while the application is closing.
+        # Timers and resize events can call this while the app is shutting down.
         if not self.is_running:
             return
         link = Link.PAUSED if self._is_paused else self._link

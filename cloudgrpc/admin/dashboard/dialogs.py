@@ -1,4 +1,4 @@
-"""The dashboard's dialogs: one asks for an account, the other explains the keys."""
+"""The dashboard's account lookup and keyboard help dialogs."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ CSS = """
 
 
 class AskWho(ModalScreen[str]):
-    """A dialog that asks for an account. Its result is an e-mail address or an ID, or "" if the user cancelled."""
+    """A dialog that asks for an account. It returns an email address or ID, or "" if the user cancels."""
 
     DEFAULT_CSS = CSS.format(name="AskWho")
     AUTO_FOCUS = "Input"
@@ -52,7 +52,10 @@ class Help(ModalScreen[None]):
     BINDINGS: ClassVar[list[BindingType]] = [Binding("escape,question_mark,enter,space,q", "leave", "Back")]
 
     def __init__(self, keys: Iterable[tuple[str, str]], warnings: Iterable[str]) -> None:
-        """`keys`: pairs of key and meaning. `warnings`: shown in full, because the page may have cut them."""
+        """Create the dialog from (key, description) pairs and the current warnings.
+
+        The warnings are shown in full here, because the page may have truncated them.
+        """
         super().__init__()
         self._keys = list(keys)
         self._warnings = list(warnings)

@@ -1,4 +1,4 @@
-"""The dashboard's page with past and new events, optionally filtered by type."""
+"""The dashboard page that shows past and live events, optionally filtered by type."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# Seconds between requests for past events; one request is enough, because new ones arrive by the event stream.
+# The polling interval for past events. One request is enough, because new events arrive on the event stream.
 NEVER_S = 86400.0
 FORM = "%m-%d %H:%M:%S"
 
@@ -38,7 +38,7 @@ FORM = "%m-%d %H:%M:%S"
 class EventsPage(Page):
     """Shows events, newest last, and scrolls to new events unless the user has scrolled up.
 
-    Repeated events of a node share one line. With a filter, every event has its own line.
+    A node's repeated events are collapsed into one line, unless a filter is active.
     """
 
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -51,7 +51,7 @@ class EventsPage(Page):
         self._client = client
         self._all: deque[pb.SystemEvent] = deque(maxlen=KEPT_EVENTS)
         self._runs: list[Run] = []
-        # These are the past events of the type to which the user has filtered.
+        # Past events that match the type filter.
         self._found: list[pb.SystemEvent] = []
         self._type = ""
         groups = sorted({f"{kind.partition('.')[0]}." for kind in KINDS})

@@ -1,4 +1,4 @@
-"""The first and last lines of the dashboard: cluster state, gateway, connection, warnings and keys. No I/O."""
+"""The dashboard's header and footer: cluster state, gateway, connection, warnings and keys. No I/O."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# Text on a coloured background has this colour.
+# The colour of text on a coloured background.
 INK = "#10151f"
 
-# A wider terminal explains the keys in more words.
+# The terminal width at which longer key descriptions are shown.
 WIDE_COLUMNS = 110
 
 PAYMENTS_KEY = "p"
 
-# Key, its meaning, and what wide terminals add to the meaning.
+# Each entry is (key, description, suffix for wide terminals).
 KEYS = [
     ("s", "Status", ""),
     ("u", "Users", ""),
@@ -41,9 +41,9 @@ KEYS = [
 
 
 class Link(Enum):
-    """The state of the connection, with its name and colour.
+    """The connection state, with its label and colour.
 
-    The dashboard's figures are current only while it is LIVE.
+    The dashboard's data is only up to date while the state is LIVE.
     """
 
     CONNECTING = ("connecting", WARN)
@@ -54,7 +54,7 @@ class Link(Enum):
 
 @dataclass(frozen=True)
 class Sight:
-    """The data in the first line. `seen_at`: the time of the newest figures. `clock`: the current time."""
+    """The data shown in the header. `seen_at` is the time of the last update, and `clock` is the current time."""
 
     address: str
     link: Link
@@ -64,9 +64,9 @@ class Sight:
 
 
 def banner(sight: Sight, width: int) -> Text:
-    """Return the first line: the cluster's state and the gateway at the left, connection and clock at the right.
+    """Return the header: cluster state and gateway on the left, connection and clock on the right.
 
-    While the connection is lost or paused, the line also says how old the figures are.
+    While the connection is lost or paused, the header also shows when the data was last updated.
     """
     left = Text()
     if sight.status is None:
@@ -88,7 +88,7 @@ def banner(sight: Sight, width: int) -> Text:
 
 
 def keys(width: int, is_paused: bool, *, has_no_sales: bool = False) -> Text:
-    """Return the last line of the dashboard: each key and its meaning."""
+    """Return the footer, which lists the keyboard shortcuts."""
     gap = "   " if width >= WIDE_COLUMNS else " "
     line = Text()
     for key, words, more in KEYS:
@@ -104,9 +104,9 @@ def keys(width: int, is_paused: bool, *, has_no_sales: bool = False) -> Text:
 
 
 def warnings(messages: Sequence[str], width: int, limit: int) -> Text:
-    """Return the warnings in at most `limit` lines.
+    """Return the warnings, using at most `limit` lines.
 
-    If there are more, the last line ends with the number of the others.
+    If they don't all fit, the last line says how many more there are.
     """
     each = [fitted(Text(f"! {printable(warning)}", WARN), width) for warning in messages]
     if len(each) > limit:

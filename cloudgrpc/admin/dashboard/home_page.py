@@ -1,4 +1,4 @@
-"""The dashboard's first page, with the most important figures, the nodes and the newest events."""
+"""The dashboard's home page, with key statistics, the nodes and the latest events."""
 
 from __future__ import annotations
 

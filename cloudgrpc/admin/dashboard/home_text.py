@@ -1,4 +1,4 @@
-"""Lay out the dashboard's first page for a given terminal size: figures, speeds, nodes and events. No I/O."""
+"""Lay out the dashboard's home page for a given terminal size: statistics, speeds, nodes and events. No I/O."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.views.event_text import Run
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# A terminal with more columns than this shows the speeds beside the figures, not below them.
+# The terminal width at which the speeds appear next to the statistics instead of below them.
 WIDE = 120
 
 LABEL_LETTERS = 10
 MIN_EVENTS = 4
 
-# On a wide terminal, a node's bar has this width.
+# The width of a node's usage bar on a wide terminal.
 WIDE_BAR = 12
 
-# On a wide terminal, a graph of speeds has this height, including its title.
+# The height of a speed graph on a wide terminal, including its title.
 TALL = 4
 
 
@@ -50,12 +50,12 @@ class TextSize:
 
 
 def home(status: pb.SystemStatusResponse, nodes: Sequence[pb.NodeInfo], events: Sequence[Run], size: TextSize) -> Text:
-    """Return the first page: the figures, the nodes, and as many of the newest events as still fit.
+    """Return the home page: statistics, nodes and as many of the latest events as fit.
 
-    Each item of `events` is an event and the number of repetitions that it stands for.
+    Each item in `events` is an (event, repeat count) pair.
     """
     top = _wide_top(status, size.width) if size.width >= WIDE else _narrow_top(status, size.width)
-    # The titles of the nodes and of the events take two lines.
+    # The node and event headings take up two lines.
     left = size.height - len(top) - 2
     known = _nodes(nodes, size.width, max(2, left - MIN_EVENTS))
     count = max(1, left - len(known) + 1)
@@ -66,12 +66,12 @@ def home(status: pb.SystemStatusResponse, nodes: Sequence[pb.NodeInfo], events: 
 
 
 def _figures(status: pb.SystemStatusResponse, width: int) -> list[Text]:
-    """Return the lines about capacity and copies.
+    """Return the lines that show capacity and copies.
 
-    "Allocated" compares the sum of all quotas with its limit. "Encrypted" appears only while some chunks are not
-    encrypted (`unsealed`).
+    "Allocated" compares the total of all quotas with its limit. "Encrypted" only appears while some chunks are still
+    unencrypted (`unsealed`).
     """
-    # The bars leave 32 cells for the sizes and the percentage behind them.
+    # Leave 32 cells after each bar for the sizes and percentage.
     cells = min(40, width - LABEL_LETTERS - 32)
     chunks = status.chunks
     if chunks.lost:
@@ -96,9 +96,9 @@ def _payments(status: pb.SystemStatusResponse) -> Text:
 
 
 def _narrow_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
-    """Return the top of the page for a narrow terminal, where both graphs of speeds share one line."""
+    """Return the top of the page for a narrow terminal, with both speed graphs on one line."""
     cells = width - LABEL_LETTERS - 2
-    # Each graph gets half of what the two longest speeds and the label " Down " leave free.
+    # The graphs split the space that's left after two maximum-length speeds and the " Down " label.
     half = max(8, (cells - 2 * len(" 1023.9 MB/s ") - 6) // 2)
     (up,), (down,) = (charts.graph(values, half) for values in (status_text.ups(status), status_text.downs(status)))
     speeds = Text.assemble(
@@ -126,7 +126,7 @@ def _wide_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
         *_graph("Up", status_text.ups(status), span, UP, width - left - 2),
         *_graph("Down", status_text.downs(status), span, DOWN, width - left - 2),
     ]
-    # The additional line stays empty.
+    # Add a blank line at the bottom.
     height = max(len(figures_there), len(right)) + 1
     beside = zip(_filled(figures_there, height), _filled(right, height), strict=True)
     return [Text.assemble(_padded(fitted(one, left), left + 2), other) for one, other in beside]
@@ -144,7 +144,7 @@ def _graph(label: str, values: Sequence[float], span: str, style: str, width: in
 
 
 def _nodes(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]:
-    """Return a title and the nodes in at most `maximum` lines. If not all nodes fit, those with problems come first."""
+    """Return a heading and the nodes in up to `maximum` lines, unhealthy nodes first if not all fit."""
     if not nodes:
         return [
             section("Nodes", width),
@@ -160,7 +160,7 @@ def _nodes(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]
 
 
 def _node(node: pb.NodeInfo, row: str, width: int) -> Text:
-    """Colour a node's row by its state, and append the progress of its drain or why it accepts no new chunks."""
+    """Colour a node's row by state, and append its drain progress or why it isn't accepting new chunks."""
     is_away = node.status == node_text.OFFLINE
     if is_away:
         style = BAD

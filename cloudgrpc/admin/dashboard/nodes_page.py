@@ -1,4 +1,4 @@
-"""The dashboard's pages about storage nodes: a table of all nodes, and the details of one."""
+"""The dashboard's storage node pages: a table of all nodes, and a node's details."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 WHY = "Reason"
 
-# A node's bar has this width.
+# The width of a node's usage bar.
 BAR = 12
 
-# The details of a node show at most this many events.
+# The maximum number of events shown in a node's details.
 EVENTS = 30
 
 
@@ -65,7 +65,7 @@ class NodesPage(Page):
 
 
 class NodePage(Page):
-    """Shows one node: why it accepts no chunks, the progress of its drain and scrub, and its events."""
+    """Shows a node's details: why it isn't accepting chunks, its drain and scrub progress, and its events."""
 
     def __init__(self) -> None:
         super().__init__(id="node")
@@ -73,7 +73,7 @@ class NodePage(Page):
         self._events: list[pb.SystemEvent] = []
         self._snapshot: ClusterSnapshot | None = None
         self._title = Title("Node", [("Esc", "back to all nodes"), ("a", "drain, scrub, remove")])
-        # This widget redraws its text only when the text changes.
+        # This widget only redraws when its text changes.
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 

@@ -1,4 +1,4 @@
-"""Base classes of the dashboard: the page, text that is redrawn when it changes, and the table."""
+"""The dashboard's base widgets: a page, text that redraws only when it changes, and a table."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# On a terminal with more columns than this, tables contain bars.
+# The terminal width at which tables include usage bars.
 WIDE = 100
 
 
 class Page(Vertical):
-    """Base class of the dashboard's pages.
+    """Base class for the dashboard's pages.
 
-    A page fills the screen between header and footer, and its `id` is its name.
+    A page fills the screen between the header and the footer. Its `id` is the page name.
     """
 
     DEFAULT_CSS = """
@@ -37,11 +37,11 @@ class Page(Vertical):
     """
 
     class Asked(Message):
-        """Sent if the page needs other data from the gateway than before."""
+        """Posted when the page needs different data from the gateway."""
 
     @property
     def width(self) -> int:
-        """The width of scrolled text in columns. It is known even before Textual has laid out the page."""
+        """The width of scrollable text, in columns. Available even before Textual has laid out the page."""
         return max(20, self.app.size.width - 2)
 
     @property
@@ -49,27 +49,27 @@ class Page(Vertical):
         return self.app.size.width >= WIDE
 
     def question(self) -> Question | None:
-        """Return what this page asks the gateway repeatedly, or None.
+        """Return the request to poll for this page, or None.
 
-        All pages also get the snapshot of the cluster.
+        Every page also receives the cluster snapshot.
         """
         return None
 
     def offer(self) -> actions.Offer | None:
-        """Return the changes for what the page shows, or None if it shows nothing."""
+        """Return the actions available for the page's content, or None if the page is empty."""
         return actions.of_cluster
 
     def entered(self) -> None:
         """Called when the page is opened."""
 
     def pulsed(self, snapshot: ClusterSnapshot) -> None:
-        """Called for each new snapshot of the cluster."""
+        """Called with each new cluster snapshot."""
 
     def answered(self, answer: object) -> None:
-        """Called with the result of `question`."""
+        """Called with the response to the request from `question`."""
 
     def refused(self, error: CloudError) -> None:
-        """Called if `question` failed."""
+        """Called if the request from `question` fails."""
         self.app.notify(str(error), severity="warning", markup=False)
 
     def happened(self, events: Sequence[pb.SystemEvent]) -> None:
@@ -77,9 +77,9 @@ class Page(Vertical):
 
 
 class Drawn(Static):
-    """Text that is redrawn only when it changes.
+    """Text that is only redrawn when it changes.
 
-    `is_long`: the text's height can change, so the page must be laid out again after a change.
+    Set `is_long` if the text's height can vary, so that the page is laid out again after each change.
     """
 
     def __init__(self, words: str = "", *, is_long: bool = False, name: str = "") -> None:
@@ -94,15 +94,15 @@ class Drawn(Static):
 
 
 class Table(DataTable[Text]):
-    """A table that updates single cells, so that nothing flickers and the cursor keeps its place."""
+    """A table that updates individual cells, to avoid flicker and keep the cursor in place."""
 
     def __init__(self) -> None:
         super().__init__(cursor_type="row", zebra_stripes=True, cell_padding=1)
-        # These are the titles and the widths of the current columns.
+        # The title and width of each current column.
         self._shape: list[tuple[str, int]] = []
 
     def show_rows(self, titles: Sequence[str], rows: Mapping[str, Sequence[str]], right: Collection[str] = ()) -> None:
-        """Show these rows, whose keys identify them. The columns whose titles are in `right` are aligned right."""
+        """Show the rows, each identified by its key. Columns whose titles are in `right` are right-aligned."""
         # Each column is as wide as its widest text, including its title.
         widths = [max(map(cells, column)) for column in zip(titles, *rows.values(), strict=True)]
         columns = list(zip(titles, widths, strict=True))
@@ -132,16 +132,16 @@ class Table(DataTable[Text]):
     def _renew(
         self, columns: list[tuple[str, int]], rows: Mapping[str, Sequence[Text]], right: Collection[str]
     ) -> None:
-        """Rebuild the table, because its columns, its rows or their order changed.
+        """Rebuild the table after its columns, rows or row order have changed.
 
-        The cursor stays on its row if the row still exists.
+        The cursor stays on the same row if that row still exists.
         """
         before = self.chosen
         at = self.cursor_row
         with self.app.batch_update():
             self.clear(columns=True)
-            # Set the widths, because Textual's automatic widths ignored rows that were added together with their
-            # columns.
+            # Set the widths explicitly, because Textual's automatic sizing ignored rows that were added at the same
+            # time as their columns.
             for title, width in columns:
                 self.add_column(_cell(title, title, right), key=title, width=width)
             for key, row in rows.items():
@@ -156,7 +156,7 @@ def _cell(title: str, words: str, right: Collection[str]) -> Text:
 
 
 class Title(Drawn):
-    """The first line of a page, with its title and the keys that only this page has."""
+    """A page's first line, which shows its title and page-specific keys."""
 
     DEFAULT_CSS = "Title { height: 1; }"
 

@@ -1,4 +1,4 @@
-"""The dashboard's page about payments: today's totals, payments that need an operator, and the newest payments."""
+"""The dashboard's payments page: today's totals, payments that need attention and recent payments."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# Seconds between requests. They are rare, because for each one the gateway requests the balance from Campay.
+# The polling interval. It's long because each request makes the gateway fetch the balance from Campay.
 EVERY_S = 30.0
 NEWEST = 50
 WAITING = 20

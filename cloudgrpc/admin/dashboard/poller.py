@@ -1,4 +1,4 @@
-"""Request data from the gateway repeatedly, in background threads, so that the dashboard's screen never waits."""
+"""Poll the gateway in background threads, so that the dashboard's UI never blocks."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ FIRST_EVENTS = 200
 
 @dataclass(frozen=True)
 class ClusterSnapshot:
-    """The status of the cluster and its nodes, which all pages get."""
+    """The status of the cluster and its nodes, which every page receives."""
 
     status: pb.SystemStatusResponse
     nodes: Sequence[pb.NodeInfo]
@@ -33,9 +33,9 @@ class ClusterSnapshot:
 
 @dataclass(frozen=True, eq=False)
 class Question:
-    """What one dashboard page asks the gateway, in addition to the snapshot that all pages get.
+    """A page-specific request to the gateway, polled in addition to the snapshot that every page receives.
 
-    `ask` calls the gateway, and runs in a background thread.
+    `ask` calls the gateway and runs in a background thread.
     """
 
     ask: Callable[[], object]
@@ -50,7 +50,7 @@ class Answer:
 
 @dataclass(frozen=True)
 class Refusal:
-    """The error that occurred instead of an answer to a page's question."""
+    """The error from a page's failed request."""
 
     question: Question
     error: CloudError
@@ -58,14 +58,14 @@ class Refusal:
 
 @dataclass(frozen=True)
 class Lost:
-    """Reports that the gateway does not answer. Polling continues."""
+    """Reports that the gateway isn't responding. Polling continues."""
 
     error: CloudError
 
 
 @dataclass(frozen=True)
 class Over:
-    """Reports that polling has ended, after an error that a retry cannot fix, such as a revoked key."""
+    """Reports that polling has stopped because of a non-retryable error, such as a revoked key."""
 
     error: CloudError
 
@@ -74,7 +74,7 @@ News = ClusterSnapshot | Answer | Refusal | Lost | Over
 
 
 class Poller:
-    """Requests status, nodes and events repeatedly. It calls `report` with the results, in a background thread."""
+    """Polls for status, nodes and events, and calls `report` with the results from a background thread."""
 
     def __init__(self, client: AdminClient, report: Callable[[News], object]) -> None:
         self._client = client
@@ -82,10 +82,10 @@ class Poller:
         self._stopped = threading.Event()
         self._wake = threading.Event()
         self._is_paused = False
-        # This flag asks for one poll without delay, even while polling is paused.
+        # Whether to poll once immediately, even if polling is paused.
         self._polls_now = False
         self._question: Question | None = None
-        # The question was last asked at this monotonic time. With 0.0, it is asked again now.
+        # The monotonic time at which the page's request was last sent. 0.0 means that it's due now.
         self._asked_at = 0.0
         # New events that the dashboard has not fetched yet.
         self._events: deque[pb.SystemEvent] = deque(maxlen=KEPT_EVENTS)
@@ -97,7 +97,7 @@ class Poller:
     def stop(self) -> None:
         """Tell both threads to stop.
 
-        They end after their current calls, which fail when the connection to the gateway is closed.
+        Each exits after its current request, which fails when the gateway connection is closed.
         """
         self._stopped.set()
         self._wake.set()
@@ -108,12 +108,12 @@ class Poller:
             self.look_again()
 
     def ask(self, question: Question | None) -> None:
-        """Ask the gateway this question repeatedly, instead of the previous one. None: ask nothing."""
+        """Replace the page-specific request that is polled. Pass None if the page has no request."""
         self._question = question
         self.look_again()
 
     def look_again(self) -> None:
-        """Poll without delay, even while paused."""
+        """Poll immediately, even if polling is paused."""
         self._asked_at = 0.0
         self._polls_now = True
         self._wake.set()
@@ -134,9 +134,9 @@ class Poller:
                 self._report(Over(Unexpected(fault=f"{type(error).__name__}: {error}")))
 
     def _poll(self) -> None:
-        """Poll every EVERY_S until the poller stops. While it is paused, poll only when `look_again` asks for it.
+        """Poll every `EVERY_S` seconds until stopped. While paused, only poll when `look_again` is called.
 
-        A temporary error (`PASSING`) is reported as `Lost`, and polling continues.
+        Transient errors (`PASSING`) are reported as `Lost`, and polling continues.
         """
         while not self._stopped.is_set():
             self._wake.clear()
@@ -151,14 +151,14 @@ class Poller:
                 pass
 
     def _report_unless_paused(self, news: News) -> None:
-        """Report a result, unless the user has paused while it was requested."""
+        """Report a result, unless the user paused while the request was in flight."""
         if not self._is_paused:
             self._report(news)
 
     def _poll_once(self, report: Callable[[News], object]) -> None:
-        """Report a snapshot of the cluster, and the answer to the current page's question if that is due again.
+        """Report a cluster snapshot, then send the current page's request if it's due and report the result.
 
-        After a temporary error (`PASSING`), the question is due at the next poll.
+        After a transient error (`PASSING`), the request is retried on the next poll.
         """
         report(ClusterSnapshot(self._client.status(), self._client.nodes()))
         question = self._question
@@ -174,15 +174,15 @@ class Poller:
             report(Refusal(question, error))
 
     def _follow(self) -> None:
-        """Collect the gateway's events in `_events` until the poller stops, beginning with the newest past ones."""
+        """Collect the gateway's events in `_events` until stopped, starting with the most recent past events."""
         while not self._stopped.is_set():
             try:
                 self._follow_on()
             except InvalidField:
-                # The gateway has another database now, in which the last event's ID does not exist.
+                # The gateway now has a different database, which doesn't contain the last event ID.
                 self._stopped.wait(RETRY_S)
             except NotOffered:
-                # An older gateway has no stream of events, but everything else works.
+                # Older gateways don't have an event stream, but everything else still works.
                 return
 
     def _follow_on(self) -> None:

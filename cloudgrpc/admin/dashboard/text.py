@@ -29,7 +29,7 @@ TITLE = "bold #9ecbff"
 LABEL = "#9ecbff"
 LABEL_LETTERS = 14
 WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACTION: ACTION, Weight.PLAIN: ""}
-# The name and colour that the first line of the dashboard shows for each state.
+# The label and colour shown in the dashboard's header for each state.
 STATES = {
     State.HEALTHY: ("HEALTHY", GOOD),
     State.DISK_LOW: ("DISK NEARLY FULL", WARN),
@@ -42,7 +42,7 @@ STATES = {
 
 
 def fitted(text: Text, width: int) -> Text:
-    """Cut the text to `width` terminal cells, and return the same object. A cut text ends with "…"."""
+    """Truncate the text in place to `width` terminal cells, with an ellipsis if needed, and return it."""
     text.truncate(max(1, width), overflow="ellipsis")
     return text
 
@@ -57,7 +57,7 @@ def section(title: str, width: int) -> Text:
 
 
 def labelled(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
-    """Return a line for each pair of label and text. Long texts continue on indented lines."""
+    """Return a line for each (label, text) pair. Long text wraps onto indented lines."""
     wrapped = []
     for label, words in pairs:
         first, *more = textwrap.wrap(words, width - LABEL_LETTERS) or [""]
@@ -85,7 +85,7 @@ def table(titles: Sequence[str], rows: Sequence[Sequence[str]], width: int, righ
 
 
 def event_line(event: pb.SystemEvent, width: int, form: str, run: int = 1) -> Text:
-    """Return an event as one line. `run`: the number of repeated events that the line represents."""
+    """Format an event as one line. `run` is the number of repeated events that the line represents."""
     style = WEIGHTS[event_text.weight(event)]
     line = Text.assemble(
         (event_text.moment(event, form), FAINT),

@@ -1,4 +1,4 @@
-"""The dashboard's pages about users: a list with a search, and the details of one account."""
+"""The dashboard's user pages: a searchable list, and an account's details."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.errors import CloudError
 
-# The list shows at most this many users. The search finds the others.
+# The maximum number of users listed. The rest can be found by searching.
 MAX_USERS = 200
 
 EVERY_S = 5.0
 
-# The bar that shows a user's used quota has this width.
+# The width of a user's quota usage bar.
 BAR = 12
 
 
@@ -107,7 +107,7 @@ class UsersPage(Page):
 
 
 class UserPage(Page):
-    """Shows the details of one account."""
+    """Shows an account's details."""
 
     def __init__(self, client: AdminClient) -> None:
         super().__init__(id="user")
@@ -147,7 +147,7 @@ class UserPage(Page):
 def _details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
     now = datetime.now(UTC)
     shown = labelled(user_text.details(reply, now), width)
-    # The third line is the account's state. It is highlighted if the account is disabled, closed or over its quota.
+    # The third line is the account's status. Highlight it if the account is disabled, closed or over quota.
     for text in shown[2:3]:
         if next(user_text.notes(reply.user), ""):
             text.stylize(WARN)

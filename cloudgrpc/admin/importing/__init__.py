@@ -1,1 +1,1 @@
-"""`admin import`: copy a folder of the server into a person's drive."""
+"""`admin import`: copy a folder on the server into a user's drive."""

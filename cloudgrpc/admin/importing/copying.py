@@ -1,4 +1,4 @@
-"""Upload what the plan has found missing, as the shell uploads a folder."""
+"""Upload the files that the import plan lists as missing, in the same way that the shell uploads a folder."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class ImportResult:
     failures: list[CloudError]
     file_count: int = 0
     size_bytes: int = 0
-    # The files of each group have the same content.
+    # Groups of files with identical content.
     equal: list[list[Path]] = field(default_factory=list)
 
 
@@ -45,7 +45,7 @@ def _prepare(plan: Plan, source: Source) -> None:
     if not source.attributes.link_target:
         check_inside(plan.top.path, source.path, source.state)
     source.name = plan.name_of(source.path)
-    # The owner may have stored a file under this name since the plan was made.
+    # The owner may have uploaded a file with this name since the plan was made.
     source.is_new = True
 
 

@@ -1,4 +1,4 @@
-"""Give imported files the albums, favourites, captions and dates of their export. Each step can be repeated."""
+"""Restore an export's albums, favourites, captions and dates on the imported files. Every step is idempotent."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ class Marks:
         self._plan = plan
         self._folder_ids = {folder.path: folder.folder_id for folder in plan.tree.folders}
         self._files = {file.path for file in plan.tree.files}
-        # Two albums may have the same name, so each album of the drive stands for only one.
+        # Album names aren't unique, so each existing album may be matched to only one exported album.
         self._used_album_ids: set[str] = set()
 
     def restore(self, exported: ExportedAccount) -> list[CloudError]:
-        """Add what is missing, and return the failures. Marks of files that did not arrive are left out."""
+        """Restore any missing metadata and return the failures. Files that weren't imported are skipped."""
         steps = [
             *((path, partial(self._set_hidden, path, is_hidden=mark)) for path, mark in exported.hidden.items()),
             *((path, partial(self._set_date, path, date)) for path, date in exported.corrected_dates.items()),
@@ -87,10 +87,10 @@ class Marks:
         wanted_ids = [entry_id for entry_id in map(self._id_of, exported.members) if entry_id]
         album, member_ids = self._album_for(exported.name, wanted_ids)
         self._used_album_ids.add(album.album_id)
-        # The owner has published this album since an earlier run, and must choose its members herself.
+        # The owner has published this album since an earlier run, so only they should decide what goes in it.
         if album.has_link:
             return
-        # The gateway sorts the members of one call by date, so only separate calls keep the order.
+        # The gateway sorts the entries in a single request by date, so add them one at a time to preserve the order.
         for entry_id in wanted_ids:
             if entry_id not in member_ids:
                 request = pb.ChangeAlbumRequest(
@@ -99,7 +99,7 @@ class Marks:
                 self._session.call(self._gateway.sharing.ChangeAlbum, request, is_repeatable=True)
 
     def _album_for(self, name: str, wanted_ids: list[str]) -> tuple[pb.AlbumInfo, set[str]]:
-        """Return the album that an earlier run has begun, or else a new one, and the IDs of its members."""
+        """Return the album that an earlier run started (or create a new one), along with its member IDs."""
         listing = pb.ListAlbumsRequest(session_token=self._token)
         pages = paging.pages(self._session, self._gateway.sharing.ListAlbums, listing)
         namesakes = [album for page in pages for album in page.albums if album.name == name]

@@ -1,7 +1,7 @@
-"""Compare the folder with the drive: find what is missing there, and a free name for each missing file.
+"""Compare a local folder with the account's drive, and choose an unused name for each missing file.
 
-A file whose name is taken by a different one gets a number. A later run tries the same names in the same order, and so
-finds it again without keeping any record.
+If a different file already has the name, a number is added. Later runs try the same names in the same order, so they
+find the file again without storing any state.
 """
 
 from __future__ import annotations
@@ -32,15 +32,15 @@ Remote = pb.FileEntry | pb.FolderEntry
 
 @dataclass
 class Plan:
-    """What an import does. `tree` is the whole source, and its folders have their names and IDs in the drive."""
+    """The plan for an import. `tree` is the whole source; its folders carry their destination names and IDs."""
 
     tree: LocalTree
     missing: list[LocalEntry] = field(default_factory=list)
-    # The drive has these files already, with these checksums.
+    # Files that are already in the drive, with their checksums.
     present: dict[LocalEntry, str] = field(default_factory=dict)
-    # These files and folders get another name in the drive.
+    # New names for the files and folders that have to be renamed.
     renamed: dict[Path, str] = field(default_factory=dict)
-    # These are the paths of the folders in the drive that other people see.
+    # Paths of the destination folders that other people can see.
     shared: list[str] = field(default_factory=list)
 
     @property
@@ -56,7 +56,7 @@ class Plan:
 
 
 def compare(session: Session, tree: LocalTree, original_names: Mapping[Path, str]) -> Plan:
-    """Return the plan. `original_names` are those that an export could not give to its files."""
+    """Build the import plan. `original_names` has the real names of files that an export had to rename."""
     children: dict[LocalFolder, list[Local]] = defaultdict(list)
     for folder in tree.folders:
         if folder.parent:
@@ -64,7 +64,7 @@ def compare(session: Session, tree: LocalTree, original_names: Mapping[Path, str
     for file in tree.files:
         children[file.folder].append(file)
     plan = Plan(tree)
-    # Each folder comes after its parent, whose turn has found its ID.
+    # Parents come before their children, so a folder's ID has been looked up by the time we list it.
     for parent, entries in children.items():
         for entry, name, remote in _matched(entries, _listing(session, parent), original_names):
             _add(plan, parent, entry, name, remote)
@@ -90,11 +90,11 @@ def _add(plan: Plan, parent: LocalFolder, entry: Local, name: str, remote: Remot
 def _matched(
     entries: Sequence[Local], listing: Mapping[str, Remote], original_names: Mapping[Path, str]
 ) -> Iterator[tuple[Local, str, Remote | None]]:
-    """Yield each entry of one folder with its name in the drive, and with its equal there, if any."""
+    """Yield each entry in a folder with its destination name and the matching remote entry, if any."""
     wanted = {entry: drive_name(os.fsencode(original_names.get(entry.path, entry.path.name))) for entry in entries}
     reserved = set(map(name_key, wanted.values()))
     used: set[str] = set()
-    # An entry whose name needs no repair has the first right to it.
+    # Entries that don't need renaming go first, so they get to keep their names.
     for entry in sorted(entries, key=lambda one: wanted[one] != one.path.name):
         for name in _candidates(wanted[entry], reserved):
             key = name_key(name)
@@ -118,7 +118,7 @@ def _is_same(entry: Local, remote: Remote) -> bool:
         return isinstance(remote, pb.FolderEntry)
     if isinstance(remote, pb.FolderEntry):
         return False
-    # As in rsync, the same size and time spare reading, which a failing disk may not survive twice.
+    # Like rsync, don't read the file if its size and mtime match. A failing disk may not survive a second read.
     is_unchanged = (entry.size, entry.modified_ns) == (remote.file_size, remote.attributes.modified_ns)
     return is_unchanged or is_equal(entry.path, remote)
 

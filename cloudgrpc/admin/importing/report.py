@@ -1,4 +1,4 @@
-"""Say what an import will do and what it has done, in words or as JSON."""
+"""Report an import's plan and result, as text or JSON."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.importing.space import Space
     from cloudgrpc.core.files.exported_account import ExportedAccount
 
-# A list shows this many examples. Failures are always listed in full.
+# Maximum number of examples per list. Failures are always listed in full.
 MAX_SHOWN = 5
 
 
@@ -130,5 +130,5 @@ def _shown(plan: Plan, path: Path) -> str:
 
 
 def _escaped(text: str) -> str:
-    """Write the bytes of a name that are not UTF-8 as escapes."""
+    """Replace any bytes in a name that aren't valid UTF-8 with backslash escapes."""
     return os.fsencode(text).decode(errors="backslashreplace")

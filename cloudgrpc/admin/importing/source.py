@@ -1,4 +1,4 @@
-"""Read the folder that is imported: its files, and the albums and marks that an export has put beside it."""
+"""Read the folder being imported: its files, plus any albums and other metadata that an export saved next to it."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NODE_PREFIX = "node_storage_"
 
 
 class Skipped(Excludes):
-    """What systems leave behind, and the drive's own folders, which hold its secrets and other people's files."""
+    """Excludes system files, and the server's own folders, which contain its secrets and other people's files."""
 
     def __init__(self, own_folders: Collection[Path], *, keeps_leftovers: bool) -> None:
         super().__init__()
@@ -41,7 +41,7 @@ class Skipped(Excludes):
 
 
 def check(folder: Path, own_folders: Collection[Path]) -> None:
-    """Raise LocalFile or UsageWrong unless the folder can be imported."""
+    """Raise LocalFile or UsageWrong if the folder can't be imported."""
     try:
         os.scandir(folder).close()
     except OSError as error:
@@ -57,7 +57,7 @@ def check(folder: Path, own_folders: Collection[Path]) -> None:
 
 
 def scan(folder: Path, skipped: Skipped) -> LocalTree:
-    """List the folder as a child of the drive's root."""
+    """Scan the folder, treating it as a child of the drive's root."""
     root = LocalFolder(folder.parent, "", None, "", folder_id="")
     tree = LocalTree(takes_any_name=True)
     local_tree.walk(LocalFolder(folder, folder.name, root, ""), tree, skipped, with_links=True)
@@ -65,7 +65,7 @@ def scan(folder: Path, skipped: Skipped) -> LocalTree:
 
 
 def read_export(folder: Path) -> ExportedAccount | None:
-    """Return what an export has written beside the folder, if anything. Raises: LocalFile if that is unusable."""
+    """Return the export metadata saved next to the folder, if any. Raises: LocalFile if it's unusable."""
     path = folder.with_name(folder.name + exported_account.SUFFIX)
     try:
         content = path.read_bytes() if os.path.isfile(path) else b""  # noqa: PTH113 - Path raises for a long name
@@ -80,9 +80,9 @@ def read_export(folder: Path) -> ExportedAccount | None:
 
 
 def check_inside(top: Path, path: Path, opened: os.stat_result) -> None:
-    """Check that an opened file is the one that its path reaches without any link. Raises: LocalFile.
+    """Check that an open file is the one found at `path` without following symlinks. Raises: LocalFile.
 
-    Root reads a folder whose owner may put a link in the place of a file or folder after the scan.
+    The import runs as root, and the folder's owner could replace a file or folder with a symlink after the scan.
     """
     try:
         is_inside = os.path.samestat(opened, _state_without_links(top, path))

@@ -1,4 +1,4 @@
-"""Find out whether an import fits into the account's quota, and with all its copies onto the nodes."""
+"""Check whether an import fits in the account's quota, and whether the nodes have space for all its copies."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Space:
-    """All sizes are those of files, without their copies."""
+    """The space needed and available for an import. Sizes are file sizes, before replication."""
 
     needed_bytes: int
     quota_free_bytes: int
     nodes_free_bytes: int
-    # This much gets all copies. It is less than the above if uploads go on without a small node.
+    # The amount that can be fully replicated. Less than `nodes_free_bytes` if uploads can continue without a small
+    # node.
     replicable_bytes: int
     copies: int
 
@@ -33,14 +34,14 @@ class Space:
 
 def measure(client: AdminClient, session: Session, plan: Plan) -> Space:
     storage = session.call(session.gateway.storage.GetStorageInfo, pb.StorageInfoRequest(session_token=session.token))
-    # The uploads of an interrupted import have reserved their quota already, and have stored some chunks.
+    # Uploads from an interrupted import have already reserved their quota and stored some chunks.
     folder_ids = {folder.folder_id for folder in plan.tree.folders}
     resumed = [upload for upload in unfinished_uploads(session) if upload.parent_folder_id in folder_ids]
     copies = max(1, client.status().chunks.copies_wanted)
     stored_bytes = sum(upload.stored_bytes for upload in resumed)
     nodes = sorted((node for node in client.nodes() if not node.draining_since), key=lambda node: node.registered_at)
     usage = [(node.storage_used, node.storage_capacity) for node in nodes]
-    # Copies need different nodes, so each node counts as a zone of its own.
+    # Copies must be on different nodes, so treat each node as a separate zone.
     free = [(node.node_id, max(0, node.storage_capacity - node.storage_used)) for node in nodes]
     return Space(
         needed_bytes=plan.missing_bytes,

@@ -15,16 +15,16 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.system.invocation import Invocation
 
-# These are the file permissions of all users except the owner.
+# Permission bits for everyone except the owner.
 OTHERS = 0o077
 
 ELSEWHERE = "Move the file off this machine and keep it somewhere private. Anyone with this file has full access."
 
 
 def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Save this data folder's secrets to one file, and name the keys that it lacks.
+    """Save this data folder's secrets to a single file, and list any keys that aren't included.
 
-    A master or digest key that comes from the settings, instead of being generated here, is not included.
+    A master or digest key is left out if it comes from the settings rather than being generated here.
     """
     file = args.file
     invocation: Invocation = role_args.invocation
@@ -70,7 +70,7 @@ def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namesp
 
 
 def write_for_operator(path: Path, content: bytes, invocation: Invocation) -> None:
-    """Write a new file that only the operator can read, also onto a disk of root's. Raises: NameTaken, LocalFile."""
+    """Create a file that only the admin can read, even on a root-owned disk. Raises: NameTaken, LocalFile."""
     with invocation.rights_for(path):
         secrets_backup.write_new(path, content, invocation.owner)
 

@@ -1,4 +1,4 @@
-"""`secrets code` and `confirm`: give the drive a recovery code, replace it, and check a sheet."""
+"""`secrets code` and `confirm`: create or replace the server's recovery code, and verify a recovery sheet."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> int:
-    """Create a code. Without a terminal it goes only where a flag sends it, so that it gets into no log."""
+    """Create a recovery code. Without a terminal, require --sheet or --json to keep the code out of logs."""
     invocation: Invocation = role_args.invocation
     sheet = args.sheet and invocation.folder / args.sheet
     if not (sheet or args.json or terminal.can_ask()):
@@ -29,7 +29,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if sheet and sheet.exists():
         raise NameTaken.told(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
-        # This refuses a data folder that belongs to no drive.
+        # Called only to reject a data folder that doesn't belong to a server.
         secrets_backup.collect(config, role_args.config)
     _name_configured_keys(config)
     if not (sheet or args.json):
@@ -51,7 +51,7 @@ def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Names
 
 
 def hand_over(config: Config, invocation: Invocation) -> bool:
-    """Create a code, and show it at the terminal. Return whether the operator has confirmed it."""
+    """Create a recovery code and show it in the terminal. Return whether the admin confirmed it."""
     with invocation.as_service():
         code = SealingKeys(folder_of(config)).new_code()
     if not recovery_sheet.is_copied(code, config.web.public_url):
@@ -62,7 +62,10 @@ def hand_over(config: Config, invocation: Invocation) -> bool:
 
 
 def offer_replacement(config: Config, invocation: Invocation) -> None:
-    """Offer a new code. Call this before a new secret exists, which a leaked code would reveal too."""
+    """Offer to replace the recovery code.
+
+    Call this before creating a new secret, because a leaked code would expose that secret too.
+    """
     if SealingKeys(folder_of(config)).in_use() is None:
         return
     _tell(

@@ -1,4 +1,4 @@
-"""`secrets list`: print the place, the fingerprints and the age of each secret, but never a secret itself."""
+"""`secrets list`: print each secret's location, fingerprints and age, but never its value."""
 
 from __future__ import annotations
 
@@ -48,9 +48,10 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
 
 
 def _row(each: SecretStatus, saved: set[str], now: datetime) -> list[str]:
-    """Return a secret's table row. Its first fingerprint is the one in use, and the others are only accepted.
+    """Return the table row for a secret.
 
-    "Saved" says whether the recovery code or the last backup covers all of them.
+    The first fingerprint is the one in use; the others are only accepted. "Saved" shows whether the recovery code or
+    the last backup covers all of them.
     """
     first = each.fingerprints[:1]
     others = each.fingerprints[1:]
@@ -68,7 +69,7 @@ def _row(each: SecretStatus, saved: set[str], now: datetime) -> list[str]:
 
 
 def _facts(each: SecretStatus, saved: set[str]) -> dict[str, object]:
-    """Return a secret's metadata as JSON data. changed_at is in UTC, or null if the secret is not in a file."""
+    """Return a secret's metadata as JSON data. changed_at is in UTC, or null if the secret isn't in a file."""
     return {
         "name": each.name,
         "place": each.place,

@@ -26,7 +26,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
     """Run the subcommand in `args.words`. Return the exit code."""
     try:
         options = build_parser().parse_args(args.words or ["--help"])
-        # Each subcommand's parser names its module and function, so that only this module is imported.
+        # Each subcommand's parser specifies its module and function, so we only import the module we need.
         module = importlib.import_module(f"cloudgrpc.admin.secrets.{options.module}")
         code: int | None = getattr(module, options.handler)(config, options, args)
     except CloudError as error:

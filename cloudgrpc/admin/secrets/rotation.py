@@ -1,4 +1,4 @@
-"""`secrets add`, `use` and `remove`: the three commands that replace a secret without downtime."""
+"""`secrets add`, `use` and `remove`: the three steps for rotating a secret without downtime."""
 
 from __future__ import annotations
 
@@ -60,10 +60,10 @@ def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
 
 
 def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    """Make an accepted secret the one in use, and print the next steps. The previous one stays accepted."""
+    """Switch to an accepted secret and print the next steps. The previous secret is still accepted."""
     file = SecretFile(config, args.name)
     before = file.fingerprints()[:1]
-    # This raises SecretUnknown for a wrong fingerprint, before the operator has to wait.
+    # Fail early with SecretUnknown if the fingerprint is wrong, rather than after making the admin wait.
     rotation.place_of(file.fingerprints(), args.fingerprint)
     _wait_until_applied(file)
     if not file.use(args.fingerprint):
@@ -92,17 +92,17 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
 
 
 def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    """Stop accepting an old secret, after all processes have applied the last change.
+    """Stop accepting an old secret, once all processes have applied the last change.
 
-    The secret in use, which is the first, cannot be removed. Neither can a master key that still wraps the key of an
-    account, or that a recovery from the nodes needs. Raises: SecretInUse.
+    The secret in use (the first one) can't be removed. Nor can a master key that still wraps an account key or is
+    needed to recover from the nodes. Raises: SecretInUse.
     """
     file = SecretFile(config, args.name)
     fingerprints = file.fingerprints()
     if rotation.place_of(fingerprints, args.fingerprint) == 0:
         raise SecretInUse(fingerprint=args.fingerprint, reason="it's currently in use")
     if args.name == MASTER:
-        # Before that, a process may still encrypt a new account's key with the previous master key.
+        # Until the change is applied, a process could still wrap a new account's key with the previous master key.
         _wait_until_applied(file)
         if not _release_master_key(config, args, role_args):
             return
@@ -120,9 +120,9 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 
 def _release_master_key(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> bool:
-    """Make sure that the drive no longer needs a master key, or else ask the user. Return whether to remove it.
+    """Make sure the server no longer needs a master key, and return whether to remove it.
 
-    Raises: SecretInUse.
+    If the gateway can't be checked, ask the user instead. Raises: SecretInUse.
     """
     try:
         with gateway_of(config, role_args) as gateway:
@@ -147,9 +147,10 @@ def _check_accounts(client: AdminClient, key_id: str) -> None:
 
 
 def _back_up_without(client: AdminClient, key_id: str) -> None:
-    """Make a whole backup on the nodes, because their sealed kits are about to lose this key. Raises: SecretInUse.
+    """Create a full backup on the nodes, since their encrypted recovery kits are about to lose this key.
 
-    The gateway's own backup after `secrets use` is not enough: another gateway may have added to its log with this key.
+    The backup that the gateway makes after `secrets use` isn't enough: another gateway may have appended to its log
+    using this key. Raises: SecretInUse.
     """
     if not client.status().backup_made_at and not client.node_backups().backups:
         return
@@ -166,7 +167,7 @@ def _back_up_without(client: AdminClient, key_id: str) -> None:
 def _read_secret(source: str) -> str:
     """Read one secret from a file, or from standard input for "-". Raises: UsageWrong, LocalFile.
 
-    A secret is never an argument, because other users of this machine can see the arguments of processes.
+    Secrets are never passed as arguments, because other users on this machine can see a process's arguments.
     """
     if source == STDIN:
         is_person = sys.stdin.isatty() and sys.stderr.isatty()
@@ -187,7 +188,8 @@ def _read_secret(source: str) -> str:
 def _wait_until_applied(file: SecretFile) -> None:
     """Wait until all processes have applied the last change to the secrets.
 
-    For a while, every process must accept both the old and the new secret. Two quick changes would skip this time.
+    There must be a period when every process accepts both the old and the new secret. Two changes in quick succession
+    would skip that period.
     """
     wait_s = file.unsettled_s()
     if wait_s:

@@ -1,1 +1,1 @@
-"""What `cloudgrpc admin` prints with options such as --status and --users. These views change nothing."""
+"""The read-only views that `cloudgrpc admin` prints for options such as --status and --users."""

@@ -1,4 +1,4 @@
-"""Format numbers for a terminal, as words, bars and graphs. No I/O."""
+"""Format numbers for the terminal as text, bars and graphs. No I/O."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ DAY = 86400
 
 
 def meter(part: float, whole: float, width: int) -> str:
-    """Return a bar of `width` cells. Rounding never makes it completely empty or completely full."""
+    """Return a bar `width` cells wide. A partial value is never rounded to an empty or full bar."""
     if part <= 0 or whole <= 0:
         return EMPTY * width
     if part >= whole:
@@ -32,9 +32,9 @@ def meter(part: float, whole: float, width: int) -> str:
 
 
 def graph(values: Sequence[float], width: int, height: int = 1) -> list[str]:
-    """Return the lines of a graph, the top line first. The newest value is at the right.
+    """Return the lines of a graph from top to bottom, with the newest value on the right.
 
-    The highest value reaches the top. A value of 0 is drawn as a thin line.
+    The graph is scaled to the highest value. Zero is drawn as a thin line.
     """
     fitting = _reduce_to_width(values, width)
     shown = [0.0] * (width - len(fitting)) + fitting
@@ -44,7 +44,7 @@ def graph(values: Sequence[float], width: int, height: int = 1) -> list[str]:
 
 
 def _reduce_to_width(values: Sequence[float], width: int) -> list[float]:
-    """Reduce the values to at most `width`. Each new value is the highest of those that it replaces."""
+    """Downsample to at most `width` values, keeping the maximum of each bucket."""
     if len(values) <= width:
         return list(values)
     edges = [at * len(values) // width for at in range(width + 1)]
@@ -57,7 +57,7 @@ def _eighths(value: float, top: float, height: int) -> int:
 
 
 def sizes(part: int, whole: int) -> str:
-    """Format two sizes, such as "1.2 of 2.0 GB". If both have the same unit, print it only once."""
+    """Format two sizes, such as "1.2 of 2.0 GB". If they share a unit, it appears only once."""
     words = format_size(part)
     all_words = format_size(whole)
     number, _, unit = words.partition(" ")
@@ -69,7 +69,7 @@ def speed(bytes_s: float) -> str:
 
 
 def age(seconds: float) -> str:
-    """Format a duration in its largest fitting unit, such as "3 h"."""
+    """Format a duration in the largest suitable unit, such as "3 h"."""
     for unit, length in (("d", DAY), ("h", HOUR), ("min", MINUTE)):
         if seconds >= length * (2 if unit == "d" else 1):
             return f"{int(seconds // length)} {unit}"
@@ -77,19 +77,19 @@ def age(seconds: float) -> str:
 
 
 def ago(moment: str, now: datetime) -> str:
-    """Format how long ago an RFC 3339 time was. Return "never" for ""."""
+    """Format how long ago an RFC 3339 timestamp was. Return "never" for an empty string."""
     if not moment:
         return "never"
     return f"{age((now - datetime.fromisoformat(moment)).total_seconds())} ago"
 
 
 def left(seconds: float) -> str:
-    """Format the remaining time. `seconds`: negative if it is unknown."""
+    """Format the time remaining. A negative `seconds` means it's unknown."""
     return "estimating time left" if seconds < 0 else f"about {age(seconds)} left"
 
 
 def latency(milliseconds: float) -> str:
-    """Format a latency. `milliseconds`: negative if it has not been measured."""
+    """Format a latency. A negative `milliseconds` means it hasn't been measured."""
     if milliseconds < 0:
         return "-"
     return f"{milliseconds:.1f} ms" if milliseconds < 100 else f"{milliseconds:.0f} ms"
@@ -100,7 +100,7 @@ def health(score: float) -> str:
 
 
 def aligned(titles: Sequence[str], rows: Sequence[Sequence[str]], right: Collection[str] = ()) -> list[str]:
-    """Return the lines of a table, the titles first. `right`: titles of the columns to align right."""
+    """Return the lines of a table, header first. `right` lists the titles of the right-aligned columns."""
     lines = [titles, *rows]
     widths = [max(cells(line[index]) for line in lines) for index in range(len(titles))]
     return [GAP.join(_padded(line, widths, [title in right for title in titles])).rstrip() for line in lines]

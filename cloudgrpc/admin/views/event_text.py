@@ -1,4 +1,4 @@
-"""Format events as lines for people and as JSON data, and tell how severe they are. No I/O."""
+"""Format events as readable lines or JSON data, and classify their severity. No I/O."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 MANY = {"chunks.collected", "copy.bad", "copy.made"}
 TYPE_LETTERS = 18
 
-# In an event that was caused with an admin key, `by` is this word and the key's name.
+# For events triggered with an admin key, `by` is this word followed by the key's name.
 OPERATOR = "operator"
 
 
 class Weight(Enum):
-    """The severity of an event. Its value is the sign that marks such events, in addition to a colour."""
+    """An event's severity. The value is the symbol that marks the event, in addition to its colour."""
 
     GRAVE = "!"
     GOOD = "+"
@@ -43,7 +43,7 @@ def weight(event: pb.SystemEvent) -> Weight:
 
 
 def moment(event: pb.SystemEvent, form: str = "%Y-%m-%d %H:%M:%S") -> str:
-    """Return the time of an event in this computer's time zone."""
+    """Format an event's timestamp in the local time zone."""
     return datetime.fromisoformat(event.timestamp).astimezone().strftime(form)
 
 
@@ -62,12 +62,12 @@ def line(event: pb.SystemEvent) -> str:
 
 
 def runs(events: Iterable[pb.SystemEvent], before: Sequence[Run] = ()) -> list[Run]:
-    """Merge repeated events. Return the last event of each run, and the number of events in the run.
+    """Merge repeated events into runs. Return each run's last event and its number of events.
 
-    Only the types in MANY are merged, because hundreds of them can follow each other. The events of a run have the same
-    type and the same node. Events of another type end the run.
+    Only the types in `MANY` are merged, because they can occur hundreds of times in a row. All events in a run have the
+    same type and node, and an event of another type ends the run.
 
-    `before`: the result of an earlier call, which these events continue.
+    To continue from an earlier call, pass its result as `before`.
     """
     merged = list(before)
     for event in events:
@@ -93,11 +93,11 @@ def _find_run(merged: Sequence[Run], event: pb.SystemEvent) -> int | None:
 def facts(event: pb.SystemEvent) -> dict[str, object]:
     """Return an event as JSON data.
 
-    event_id: increases in the order of the stream.
+    event_id: increases in stream order.
     at: in UTC.
-    by: an e-mail address, or "operator" and the name of the admin key, or null if the cluster caused the event.
-    details: further data, which depends on the type.
-    user_id, node_id: the account and the node that the event is about, or null.
+    by: an email address, "operator" plus the admin key's name, or null if the cluster triggered the event.
+    details: extra data that depends on the type.
+    user_id, node_id: the account and node that the event is about, or null.
     """
     return {
         "event_id": event.event_id,

@@ -24,26 +24,26 @@ if TYPE_CHECKING:
 LINES = 50
 LARGEST_ID = 1 << 63
 
-# The values are codes of ANSI styles.
+# ANSI style codes.
 STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACTION: "35", Weight.PLAIN: ""}
 
 
 @dataclass(frozen=True)
 class EventsOptions:
     kinds: Kinds
-    # With None, only the newest events are printed.
+    # Where to start, or None to print only the latest events.
     start: Start | None
-    # At most this many events are printed. With 0, all are.
+    # Maximum number of events to print, or 0 for all.
     lines: int
     is_json: bool
 
 
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> EventsOptions:
-    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
+    """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")
     start = start_of(args.since, now)
-    # With --since, print all events from there on, unless -n limits them.
+    # With --since, print every event from that point unless -n sets a limit.
     usual = LINES if start is None else 0
     return EventsOptions(kinds_of(args), start, usual if args.lines is None else args.lines, args.json)
 
@@ -53,7 +53,7 @@ def kinds_of(args: argparse.Namespace) -> Kinds:
 
 
 def start_of(word: str | None, now: datetime | None = None) -> Start | None:
-    """Convert the value of --since, which is an event ID or a time. Raises: UsageWrong."""
+    """Parse the value of --since, which is either an event ID or a time. Raises: UsageWrong."""
     if not word:
         return None
     if word.isascii() and word.isdigit():
@@ -79,7 +79,7 @@ def show(client: AdminClient, view: EventsOptions) -> None:
 
 
 def tell(event: pb.SystemEvent) -> None:
-    """Print an event on one line. The line begins with the event's ID, which --since accepts."""
+    """Print an event on one line, starting with its ID, which can be passed to --since."""
     line = f"{event.event_id:>7} {event_text.line(event)}"
     print(render.styled(line, STYLES[event_text.weight(event)]), flush=True)
 

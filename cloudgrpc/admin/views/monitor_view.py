@@ -1,4 +1,4 @@
-"""`admin --monitor`: print new events as they happen, until Ctrl-C. It continues after a restart of the gateway."""
+"""`admin --monitor`: print new events as they happen, until Ctrl-C. Reconnects if the gateway restarts."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ if TYPE_CHECKING:
 @dataclass(frozen=True)
 class MonitorOptions:
     kinds: Kinds
-    # With None, only new events are printed.
+    # Where to start, or None to print only new events.
     start: Start | None
     is_json: bool
 
 
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> MonitorOptions:
-    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
+    """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     return MonitorOptions(events_view.kinds_of(args), events_view.start_of(args.since, now), args.json)
 
 
 def show(client: AdminClient, view: MonitorOptions) -> None:
-    """Print events without end.
+    """Print events until interrupted.
 
-    With --json, print each event as one line of JSON, with the fields of `event_text.facts`.
+    With --json, each event is one line of JSON, with the fields from `event_text.facts`.
     """
     newest = client.status().last_event_id
     start = view.start or Start(after_id=newest)

@@ -1,4 +1,4 @@
-"""Format storage nodes as table rows, remarks and lists of details. No I/O."""
+"""Format storage nodes as table rows, notes and detail lists. No I/O."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 TITLES = ["Node", "Status", "Connection", "Zone", "Health", "Usage", "Used", "Chunks", "Latency", "Seen"]
 RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
 
-# The bar that shows how full a node is has this width.
+# Width of the node's usage bar.
 BAR = 5
 
 ONLINE = "online"
@@ -37,9 +37,9 @@ UPGRADES = {
 
 
 def titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[str]:
-    """Return the titles of the table's columns.
+    """Return the table's column titles.
 
-    Omit the way if no node needs a tunnel, the zone if no node has one, and the bar if its width is 0.
+    Omit "Connection" if no node uses a tunnel, "Zone" if no node has a zone, and "Usage" if the bar's width is 0.
     """
     is_shown = {
         "Connection": any(one.way == TUNNEL for one in nodes),
@@ -50,7 +50,7 @@ def titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[str]:
 
 
 def rows(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[list[str]]:
-    """Return a table row for each node, with the columns of `titles`."""
+    """Return a table row for each node, with the same columns as `titles`."""
     wanted = [TITLES.index(title) for title in titles(nodes, bar)]
     return [[cells[index] for index in wanted] for cells in (_row(node, bar) for node in nodes)]
 
@@ -72,12 +72,12 @@ def is_well(node: pb.NodeInfo) -> bool:
 
 
 def notes(node: pb.NodeInfo, now: datetime) -> list[str]:
-    """Return remarks about problems that the table's columns do not show, the most severe first."""
+    """Return notes on problems that the table's columns don't show, most severe first."""
     return list(_notes(node, now))
 
 
 def why(node: pb.NodeInfo, now: datetime) -> str:
-    """Return the most severe remark in a few words, or "" if the node has no problem."""
+    """Summarise the node's most severe problem, or return "" if it has none."""
     if node.draining_since and not node.offline_since:
         return drain(node)
     is_plain = node.reason and not node.offline_since and not node.draining_since
@@ -118,7 +118,7 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
 
 
 def drain(node: pb.NodeInfo) -> str:
-    """Describe what is left of a drain. Stuck copies are damaged and have no good copy, so they cannot move."""
+    """Describe a drain's remaining work. Stuck copies can't be moved: they're damaged and no good copy exists."""
     if not node.copies_left:
         return "empty and ready to remove"
     copies = "1 copy" if node.copies_left == 1 else f"{node.copies_left:,} copies"
@@ -158,9 +158,9 @@ def _row(node: pb.NodeInfo, bar: int) -> list[str]:
 
 
 def _notes(node: pb.NodeInfo, now: datetime) -> Iterator[str]:
-    """Yield remarks about a node's problems, the most severe first.
+    """Yield notes on a node's problems, most severe first.
 
-    `reason` says why the node accepts no new chunks. `collecting` is false while its garbage collection is stopped.
+    `reason` is why the node isn't accepting new chunks. `collecting` is false while its garbage collection is stopped.
     """
     if node.offline_since:
         cause = ": it's sending heartbeats, but no gateway can read from it" if node.unreachable else ""

@@ -1,4 +1,4 @@
-"""`admin --nodes`: print a line for each storage node, and remarks about its problems below."""
+"""`admin --nodes`: print a line for each storage node, followed by notes on any problems."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ YELLOW = "33"
 
 
 def wanted(args: argparse.Namespace) -> bool:
-    """Return whether --json is given."""
+    """Return whether --json was passed."""
     return bool(args.json)
 
 
 def show(client: AdminClient, is_json: bool) -> None:
-    # `upgrade` repeats this view until each node has answered again, which an idle one does only if it is probed.
+    # `upgrade` polls this view until every node has responded again, and an idle node only responds when probed.
     nodes = list(client.node_listing(probe=True).nodes)
     if is_json:
         render.print_json([facts(node) for node in nodes])
@@ -51,19 +51,20 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
     """Return a node as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     health, error_rate: 0 to 1.
-    way: "inbound" if the gateway calls the node's address, "tunnel" if it uses connections that the node opened.
-    version: null before 0.4.0. upgrade: as in NodeInfo; null if only its holder can upgrade the node.
-    failure_zone: equal for nodes that count as one zone, by name or by machine.
-    offered_bytes, limit_bytes: what the node reports, and an operator's limit. The capacity is the smaller one.
-    earned: how much of its share of chunks its proofs have earned, 0 to 1.
-    reason: why the node accepts no new chunks, or null if it accepts them.
-    unreachable: it sends heartbeats, but this gateway cannot read from it. If it is offline, no gateway can.
-    last_answer: when a gateway last recorded that it could read from the node.
-    latency_ms: duration of a small call, or null if it has not been measured.
-    read_bytes_s, write_bytes_s: the speed from and to the node, or null before the first large transfer.
-    copies_left, drain_seconds_left: what is left to do if the node is being drained.
-    copies_stuck: the part of copies_left that is damaged and has no good copy on any node.
-    scrub_progress: of the current scrub, 0 to 1.
+    way: "inbound" if the gateway connects to the node's address, "tunnel" if it uses connections the node opened.
+    version: null before 0.4.0.
+    upgrade: as in NodeInfo; null if only the node's owner can upgrade it.
+    failure_zone: the same for all nodes that count as one zone, by name or by machine.
+    offered_bytes, limit_bytes: the size the node reports, and the admin's limit. Its capacity is the smaller one.
+    earned: the fraction of its share of chunks that the node has earned through its proofs, 0 to 1.
+    reason: why the node isn't accepting new chunks, or null if it is.
+    unreachable: the node sends heartbeats, but this gateway can't read from it. If it's offline, no gateway can.
+    last_answer: when a gateway last recorded a successful read from the node.
+    latency_ms: the duration of a small request, or null if it hasn't been measured.
+    read_bytes_s, write_bytes_s: transfer speed from and to the node, or null before the first large transfer.
+    copies_left, drain_seconds_left: the remaining work, if the node is being drained.
+    copies_stuck: how many of copies_left are damaged and have no good copy on any node.
+    scrub_progress: progress of the current scrub, 0 to 1.
     collecting: false if garbage collection is stopped on this node.
     """
     return {

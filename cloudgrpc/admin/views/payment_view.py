@@ -1,4 +1,4 @@
-"""`admin --payments`: print payments of all accounts, their totals, and the revenue of each day."""
+"""`admin --payments`: print payments from all accounts, with totals and daily revenue."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
 
-# The width of the longest bar lies between these limits.
+# Limits on the width of the longest bar.
 MIN_BAR = 10
 MAX_BAR = 60
 GAP = "  "
@@ -40,15 +40,15 @@ GAP = "  "
 @dataclass(frozen=True)
 class PaymentsOptions:
     wanted: PaymentFilter
-    # At most this many payments are printed. With 0, all are.
+    # Maximum number of payments to print, or 0 for all.
     lines: int
     is_json: bool
-    # The chart of revenue ends with this day, in UTC.
+    # The last day of the revenue chart, in UTC.
     last_day: date
 
 
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:
-    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
+    """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     now = now or datetime.now(UTC)
     if args.status is not None and args.status not in [*State]:
         raise UsageWrong(reason=f"--status must be one of {', '.join(State)}, not {args.status!r}")
@@ -86,7 +86,7 @@ def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:
     if view.wanted.only_attention:
         _show_waiting(client.payments(view.wanted, view.lines))
         return
-    # Request one more than is printed, to know whether there are more.
+    # Fetch one extra payment to find out whether there are more.
     found = list(client.payments(view.wanted, view.lines + 1 if view.lines else 0))
     table = StreamTable(TITLES, right=["Amount"])
     table.add([_row(payment) for payment in (found[: view.lines] if view.lines else found)])
@@ -163,11 +163,11 @@ def _show_revenue(totals: pb.PaymentTotalsResponse, last: date) -> None:
 
 
 def facts(payment: pb.PaymentRecord) -> dict[str, object]:
-    """Return a payment as JSON data: the fields of `receipt.facts`, and some for operators.
+    """Return a payment as JSON data: the fields from `receipt.facts`, plus some for admins.
 
-    email, user_id: of the buyer.
-    attention: why the payment needs an operator, or null.
-    looks_again_at: when the gateway will next request the status from Campay, or null for never.
+    email, user_id: the customer's email address and account ID.
+    attention: why the payment needs an admin's attention, or null.
+    looks_again_at: when the gateway will next check the status with Campay, or null for never.
     """
     return {
         **receipt.facts(payment),
@@ -182,14 +182,15 @@ def facts(payment: pb.PaymentRecord) -> dict[str, object]:
 
 
 def totals_facts(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
-    """Return the totals of payments as JSON data.
+    """Return the payment totals as JSON data.
 
     payments: the number of payments by status.
     success_rate: 0 to 1.
-    days: the revenue by day in UTC, only for days with a completed payment.
-    balance: the balance at Campay, or null if Campay did not answer.
-    currency: of all amounts. Payments in other_currencies are counted, but their amounts are left out.
-    Each amount also has its released name, which ends in _xaf.
+    days: revenue per UTC day, only for days with a completed payment.
+    balance: the Campay balance, or null if Campay didn't respond.
+    currency: the currency of all amounts. Payments in other_currencies are counted, but their amounts aren't.
+
+    Each amount also appears under its previously released name, which ends in _xaf.
     """
     amounts = {
         "revenue": totals.revenue_xaf,
@@ -226,9 +227,9 @@ def by_day(days: Sequence[pb.RevenueDay], last: date, count: int = DAYS) -> list
 
 
 def chart(days: Sequence[pb.RevenueDay], width: int, currency: str) -> list[str]:
-    """Return a line for each day: date, bar, amount and number of payments.
+    """Return a line for each day, with its date, bar, amount and number of payments.
 
-    The day with most revenue has the longest bar.
+    Bars are scaled to the day with the highest revenue.
     """
     sums = [format_money(day.amount_xaf, currency) if day.amount_xaf else "-" for day in days]
     counts = [f"({day.payments})" if day.payments else "" for day in days]
@@ -249,7 +250,7 @@ def chart(days: Sequence[pb.RevenueDay], width: int, currency: str) -> list[str]
 
 
 def bar(amount: int, best: int, cells: int) -> str:
-    """Return a bar with a precision of an eighth of a cell. Every amount above 0 is visible."""
+    """Return a bar drawn to the nearest eighth of a cell. Any amount above 0 is visible."""
     if amount <= 0 or best <= 0:
         return ""
     eighths = max(1, round(amount / best * cells * 8))

@@ -1,4 +1,4 @@
-"""Decide which view the options of `cloudgrpc admin` select, and refuse options that the view does not have. No I/O."""
+"""Choose a view from the `cloudgrpc admin` options, and reject options that it doesn't support. No I/O."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cloudgrpc.errors import UsageWrong
 if TYPE_CHECKING:
     import argparse
 
-# Options that always select a view. In contrast, --status and --user can also filter the result of another view.
+# Options that always select a view, unlike --status and --user, which can also be filters for another view.
 ALONE = ("payments", "users", "nodes", "events", "monitor")
 FLAGS = (*ALONE, "status", "user", "search", "since", "until", "attention", "type", "lines", "json")
 
@@ -19,7 +19,7 @@ FLAGS = (*ALONE, "status", "user", "search", "since", "until", "attention", "typ
 class View:
     """The module that implements a view, and the options that the view accepts.
 
-    The module has two functions: `wanted(args)` converts the options, and `show(client, wanted)` prints the view.
+    The module defines two functions: `wanted(args)` parses the options, and `show(client, options)` prints the view.
     """
 
     module: str
@@ -40,7 +40,7 @@ VIEWS = {
 
 
 def given(args: argparse.Namespace) -> set[str]:
-    """Return the names of the options that the user gave."""
+    """Return the names of the options that the user passed."""
     # Compare by identity, because the 0 in `-n 0` equals False.
     return {flag for flag in FLAGS if vars(args)[flag] is not None and vars(args)[flag] is not False}
 

@@ -1,4 +1,4 @@
-"""Describe the status of the cluster in words: its state, its nodes, copies, content and payments. No I/O."""
+"""Format the cluster's status as text: its state, nodes, copies, content and payments. No I/O."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from cloudgrpc.terminal.render import count
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# `SystemStatusResponse.mode` has this value after a restore.
+# The value of `SystemStatusResponse.mode` after a restore.
 RESTORED = "restored"
 
 
 class State(Enum):
-    """The states of the cluster and their descriptions, the worst first. If several apply, the first one is shown."""
+    """Cluster states and their descriptions, worst first. If several apply, the first is shown."""
 
     LOST = "data loss detected"
     RESTORED = "restored from backup, read-only"
@@ -40,7 +40,7 @@ def state(status: pb.SystemStatusResponse) -> State:
     if status.mode == "moving":
         return State.MOVING
     if not status.can_write:
-        # A full disk records no heartbeats, so the nodes only seem to fail.
+        # Heartbeats can't be recorded on a full disk, which makes healthy nodes look like they're failing.
         is_disk_full = any(one.coded.code == DiskFull.code for one in status.concerns)
         return State.DISK_LOW if is_disk_full else State.NO_WRITES
     if _lacks_copies(status.chunks):
@@ -64,7 +64,10 @@ def pool_used(status: pb.SystemStatusResponse) -> int:
 
 
 def allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
-    """Return the label and the bytes to show against `promisable_bytes`. In shared space, quotas reserve nothing."""
+    """Return the label and byte count to show against `promisable_bytes`.
+
+    With shared space, quotas don't reserve anything.
+    """
     if status.has_shared_space:
         return "Stored", status.global_used_bytes
     return "Allocated", status.promised_bytes
@@ -88,7 +91,7 @@ def repair(counts: pb.ChunkCounts) -> str:
 
 
 def encryption(status: pb.SystemStatusResponse) -> str:
-    """Describe the encryption at rest. `unsealed` counts the chunks that are stored unencrypted."""
+    """Describe the state of encryption at rest. `unsealed` is the number of chunks stored unencrypted."""
     left = status.chunks.unsealed
     size = format_size(status.chunks.bytes_unsealed)
     if not status.encrypts:
@@ -114,7 +117,7 @@ def content(status: pb.SystemStatusResponse) -> str:
 
 
 def payments(status: pb.SystemStatusResponse) -> str:
-    """Describe today's payments. The most important part comes first, because narrow terminals cut the end."""
+    """Describe today's payments, most important part first, because narrow terminals truncate the line."""
     today = status.payments_today
     kinds = [f"{today[kind]:,} {kind}" for kind in PaymentState if today.get(kind)]
     words = f"{sum(today.values()):,} today" + (
@@ -127,16 +130,16 @@ def payments(status: pb.SystemStatusResponse) -> str:
 
 
 def ups(status: pb.SystemStatusResponse) -> list[float]:
-    """Return the total upload speeds of the last minutes, in bytes per second, newest last."""
+    """Return the total upload speeds over the last few minutes, in bytes per second, newest last."""
     return [*(sample.up_bytes_s for sample in status.speeds), status.up_bytes_s]
 
 
 def downs(status: pb.SystemStatusResponse) -> list[float]:
-    """Return the total download speeds of the last minutes, in bytes per second, newest last."""
+    """Return the total download speeds over the last few minutes, in bytes per second, newest last."""
     return [*(sample.down_bytes_s for sample in status.speeds), status.down_bytes_s]
 
 
 def speed_span(status: pb.SystemStatusResponse) -> str:
-    """Return the time span of the speed graphs in words, or "" if there is no data yet."""
+    """Describe the period that the speed graphs cover, or return "" if there's no data yet."""
     seconds = sum(sample.span_s for sample in status.speeds)
     return f"last {charts.age(seconds)}" if seconds else ""

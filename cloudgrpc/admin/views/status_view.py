@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 LABEL_LETTERS = 14
 
-# These are widths in terminal cells.
+# Widths in terminal cells.
 BAR = 30
 GRAPH = 30
 # ANSI styles
@@ -45,12 +45,12 @@ DISK_PARTS = {
 
 
 def wanted(args: argparse.Namespace) -> bool:
-    """Return whether --json is given."""
+    """Return whether --json was passed."""
     return bool(args.json)
 
 
 def show(client: AdminClient, is_json: bool) -> int:
-    """Print the status. Return the exit code."""
+    """Print the status and return the exit code."""
     status = client.status()
     if is_json:
         render.print_json(facts(status))
@@ -65,10 +65,10 @@ def show(client: AdminClient, is_json: bool) -> int:
 
 
 def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iterator[tuple[str, str, str]]:
-    """Yield the label, the text and the ANSI style of each line of the status.
+    """Yield (label, text, ANSI style) for each line of the status.
 
-    "Allocated" compares the sum of all quotas with its limit. The chunks are counted part by part, so a line gives
-    the age of the oldest part unless that is recent.
+    "Allocated" compares the sum of all quotas with the limit on that sum. Chunks are counted in stages, so an extra
+    line shows the age of the oldest count unless it's recent.
     """
     state = status_text.state(status)
     health = charts.health(status.system_health)
@@ -129,18 +129,19 @@ def _bar(part: int, whole: int) -> str:
 def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
     """Return the status as JSON data. Sizes are in bytes, speeds in bytes per second, and times in UTC.
 
-    state: the worst that applies of "healthy", "disk_low", "missing", "no_writes", "moving", "restored" and "lost".
+    state: "healthy", "disk_low", "missing", "no_writes", "moving", "restored" or "lost" (the worst that applies).
     health: 0 to 1.
     mode: "open", "moving", or "restored" while the gateway is read-only after a restore.
-    accepted_risk: the smallest loss that a drive on one machine would not survive: "disk", "machine" or null.
-    warning_codes: the stable code of each of the warnings.
-    backup_made_at: the nodes have every change up to this time. backup_lag_s: how long a later one has been waiting.
-    pool: its used_bytes is what counts toward quotas. disk: the space on the nodes, its parts, and what compression
-        saves.
-    chunks: the number of chunks by the state of their copies.
-    repair: the copies to restore, and the remaining seconds, or null if they are unknown.
-    encryption: whether new data is encrypted, and how much older data is not encrypted yet.
-    speeds: of the last minutes, oldest first. Each is the average over span_s seconds.
+    accepted_risk: the smallest failure that a single-machine server wouldn't survive: "disk", "machine" or null.
+    warning_codes: a stable code for each warning.
+    backup_made_at: the nodes have every change up to this time.
+    backup_lag_s: how long a later change has been waiting to be backed up.
+    pool: used_bytes here is what counts towards quotas.
+    disk: a breakdown of the space on the nodes, and the amount saved by compression.
+    chunks: the number of chunks in each replication state.
+    repair: the copies to restore, and the seconds remaining (null if unknown).
+    encryption: whether new data is encrypted, and how much older data is still unencrypted.
+    speeds: samples from the last few minutes, oldest first. Each is an average over span_s seconds.
     payments_today: the number of payments by status.
     """
     chunks = status.chunks

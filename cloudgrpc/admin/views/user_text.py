@@ -1,4 +1,4 @@
-"""Format accounts as table rows, remarks, lists of details and JSON data. No I/O."""
+"""Format accounts as table rows, notes, detail lists and JSON data. No I/O."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 TITLES = ["Account", "Usage", "Used", "Files", "Signed in", "Status and name"]
 RIGHT = ["Used", "Files", "Signed in"]
 
-# The bar that shows the used quota has this width.
+# Width of the quota usage bar.
 BAR = 5
 
 
 def titles(bar: int = BAR) -> list[str]:
-    """Return the titles of the table's columns. Omit the bar if its width is 0."""
+    """Return the table's column titles. Omit "Usage" if the bar's width is 0."""
     return [title for title in TITLES if title != "Usage" or bar]
 
 
@@ -50,7 +50,7 @@ def notes(user: pb.UserInfo) -> Iterator[str]:
 
 
 def details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str, str]]:
-    """Yield the details of an account as pairs of label and text."""
+    """Yield an account's details as (label, text) pairs."""
     user = reply.user
     yield "Account", f"{printable(user.email)}, {printable(user.name)}"
     yield "ID", user.user_id
@@ -69,14 +69,14 @@ def details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str,
 
 
 def events(reply: pb.UserDetailsResponse) -> list[pb.SystemEvent]:
-    """Return the account's events, oldest first. Sort by time, because the newest events may have no ID yet."""
+    """Return the account's events, oldest first. Sort by time, since the newest may not have an ID yet."""
     return sorted(reply.events, key=lambda event: (event.timestamp, event.event_id))
 
 
 def facts(user: pb.UserInfo) -> dict[str, object]:
     """Return an account as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
-    reserved_bytes: reserved for running uploads.
+    reserved_bytes: space reserved for uploads in progress.
     """
     return {
         "user_id": user.user_id,

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 LABEL_LETTERS = 14
 
-# At most this many files and events are printed. --json returns more.
+# Maximum number of files and events to print. --json returns more.
 FILES = 10
 EVENTS = 20
 
@@ -74,13 +74,13 @@ def _table(title: str, titles: Sequence[str], rows: Sequence[Sequence[str]], rig
 
 
 def facts(reply: pb.UserDetailsResponse) -> dict[str, object]:
-    """Return the details of an account as JSON data: the fields of `user_text.facts`, and these.
+    """Return an account's details as JSON data: the fields from `user_text.facts`, plus the following.
 
-    trash_bytes, version_bytes: the parts of used_bytes in the trash and in older versions.
-    newest_files: at most 100.
-    open_sessions: all open sessions.
-    payments: the newest, at most 20.
-    events: the newest, at most 50, oldest first.
+    trash_bytes, version_bytes: how much of used_bytes is in the trash and in previous versions.
+    newest_files: up to 100 files.
+    open_sessions: all active sessions.
+    payments: the latest 20 at most.
+    events: the latest 50 at most, oldest first.
     """
     return {
         **user_text.facts(reply.user),

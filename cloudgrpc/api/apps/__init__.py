@@ -1,1 +1,1 @@
-"""What Nextcloud's sync apps need besides WebDAV: signing in, capabilities, and the routes of the phones."""
+"""What Nextcloud's sync apps need besides WebDAV: sign-in, capabilities, and the routes used by the mobile apps."""

@@ -1,6 +1,6 @@
-"""Show a person's albums in the tab "Albums" of Android's app, as folders that cannot be changed.
+"""Show a user's albums as read-only folders in the Android app's "Albums" tab.
 
-Only the key of a device sees albums, because they reach across the whole drive.
+Only device keys can see albums, because an album can include files from anywhere in the user's drive.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ class AlbumFolders:
 
     async def _list(self, request: Request, caller: Caller) -> Response:
         root = _root_of(request)
-        # Android takes every response with the status 200 for an album, so the folder itself must have none.
+        # Android treats every response with status 200 as an album, so the parent folder must not have that status.
         itself = replies.response(root, (), {404: ["<nc:nbItems/>"]}, is_folder=True)
         albums = {} if request.headers.get("depth") == "0" else await self._by_name(caller)
         listed = [_album(root, name, album) for name, album in reversed(albums.items())]
@@ -71,7 +71,7 @@ class AlbumFolders:
         if album is None:
             raise AlbumUnknown
         dav = headers.dav_request(request, caller, (name,), mounts.Mount(_root_of(request)))
-        # Android reads one album's own properties with depth 1, and would take its photos for further albums.
+        # Android requests an album's own properties with depth 1, and would mistake its photos for more albums.
         has_members = request.headers.get("depth") != "0" and f"{replies.NC}nbItems" not in wanted.names
 
         async def write_body(write: Write) -> None:
@@ -92,14 +92,14 @@ class AlbumFolders:
         return await self._files.content(request, caller, file_id)
 
     async def _members(self, caller: Caller, album: ListedAlbum, name: str, token: str) -> tuple[list[Resource], str]:
-        """Return a page of an album's files, and the next token. Each name begins with its file's unique number."""
+        """Return a page of an album's files and the next token. Names are prefixed with the file's unique number."""
         found, token = await self._albums.members(caller, album.album_id, ENTRIES_PER_WRITE, token)
         file_ids = [one.entry.file_id for one in found if isinstance(one.entry, File)]
         files = await self._resources.by_ids(caller, file_ids)
         return [replace(file, names=(name, f"{file.number}-{file.names[-1]}")) for file in files], token
 
     async def _by_name(self, caller: Caller) -> dict[str, ListedAlbum]:
-        """Return the albums by the names of their folders, the oldest first. A later namesake gets a number."""
+        """Return the albums keyed by folder name, oldest first. If names clash, the newer album gets a number."""
         if caller.key is None or not caller.key.is_for_device or caller.key.is_confined:
             return {}
         albums, token = await self._albums.mine(caller, 0, "")

@@ -1,4 +1,4 @@
-"""Take the requests of the sync apps that are not about a file's path."""
+"""Route the sync app requests that don't address a file by its path."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ _OURS = re.compile(r"/+(?:ocs|(?:status|index|remote)\.php)(?:/|\Z)")
 
 
 class AppsApp:
-    """An ASGI app that serves `routes`, and passes requests outside the apps' prefixes on to `others`.
+    """An ASGI app that serves `routes`, and passes requests outside the sync apps' URL prefixes to `others`.
 
-    Routes see a path without double slashes and without a slash at its end.
+    Repeated and trailing slashes are removed from the path before routing.
     """
 
     def __init__(self, others: ASGIApp, routes: Sequence[BaseRoute]) -> None:

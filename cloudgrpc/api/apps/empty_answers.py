@@ -1,4 +1,4 @@
-"""Answer what the apps ask about features that this drive lacks, so that they show nothing instead of an error."""
+"""Return empty responses for features that we don't support, so the apps show nothing instead of an error."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ ANSWERS: dict[str, object] = {
     "/apps/files/api/v1/directEditing": {"editors": {}, "creators": {}},
     "/apps/files_sharing/api/v1/sharees": {"exact": _NOBODY, "lookup": (), "lookupEnabled": False, **_NOBODY},
     "/apps/user_status/api/v1/predefined_statuses": (),
-    # Android's model of a status allows no null as its icon.
+    # Android's status model doesn't allow a null icon.
     "/apps/user_status/api/v1/user_status": {"status": "offline", "message": None, "icon": "", "clearAt": None},
 }
 
 
 def routes(keys: KeyCalls) -> list[Route]:
     return [
-        # Without this route, Android never begins the uploads that wait for Wi-Fi.
+        # Without this route, Android never starts uploads that are waiting for Wi-Fi.
         Route("/index.php/204", _is_online),
         *(ocs.route(keys, "GET", path, partial(_given, data), "AuthService/WhoAmI") for path, data in ANSWERS.items()),
     ]

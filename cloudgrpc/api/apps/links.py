@@ -1,4 +1,4 @@
-"""Let the apps manage public links, which they call shares of type 3. Only the key of a device may do that."""
+"""Let the apps manage public links, which they call type 3 shares. Requires a device key."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ if TYPE_CHECKING:
 
 PATH = "/apps/files_sharing/api/v1/shares"
 
-# These are bits of the field `permissions`. No link lets its visitors change or delete anything.
+# Bits in the `permissions` field. Links never let visitors edit or delete anything.
 READ = 1
 CREATE = 4
 PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
 
-# Nextcloud gives a folder this MIME type.
+# The MIME type that Nextcloud uses for folders.
 FOLDER_TYPE = "httpd/unix-directory"
 
 
 def capabilities(links: Links) -> object:
-    # An app counts the last day of a link in full, so it is offered one day less.
+    # The apps count the whole of a link's last day, so advertise one day less than the limit.
     days = links.policy.max_days
     expiry = {"enabled": True, "enforced": True, "days": max(1, days - 1)} if days else {"enabled": False}
     public = {"password": {"enforced": False}, "expire_date": expiry, "upload": True, "upload_files_drop": True}
@@ -68,7 +68,7 @@ class LinkShares:
         ]
 
     async def _list(self, request: Request, caller: Caller) -> object:
-        """Return all links, those of a path, or with `subfiles` those of what is directly in it."""
+        """Return all links, the links to `path`, or (with `subfiles`) the links to its direct children."""
         given = request.query_params
         if not _is_device(caller) or given.get("shared_with_me") == "true":
             return []
@@ -89,7 +89,7 @@ class LinkShares:
         if fields.get("shareType") != str(LINK_SHARE):
             raise InvalidField(field="shareType", reason="must be a link; to share with people, use the web app")
         entry_id = await self._resources.id_at(DavRequest(caller, _names(fields.get("path", ""))))
-        # Positions are always hidden, because an app has no way to ask for that.
+        # Always hide photo locations, because the apps have no way to request it.
         options = _options(fields) | {"hide_position": True}
         return await self._one(caller, await self._links.create(caller, entry_id, options))
 
@@ -140,14 +140,14 @@ def _names(path: str) -> Names:
 
 
 def _number(link: ListedLink) -> str:
-    """Return the ID for apps, which must fit in 31 bits."""
+    """Return the link's ID for the apps, which must fit in 31 bits."""
     return str(int(link.link_id[:8], 16) >> 1)
 
 
 def _options(fields: Mapping[str, str]) -> dict[str, object]:
-    """Translate the fields of Nextcloud's share API into the options of a link. Absent fields set no option.
+    """Convert Nextcloud share API fields to link options. Omitted fields leave their options unset.
 
-    Raises: InvalidField for features that links do not have.
+    Raises: InvalidField for features that links don't support.
     """
     options: dict[str, object] = {name: fields[name] for name in ("password", "label") if name in fields}
     # ownCloud calls the label "name".
@@ -159,7 +159,7 @@ def _options(fields: Mapping[str, str]) -> dict[str, object]:
         raise InvalidField(field="note", reason="isn't supported")
     if "publicUpload" in fields:
         options["access"] = "upload" if fields["publicUpload"].lower() == "true" else "read"
-    # Nextcloud has five permission bits, and only those for reading and creating count here.
+    # Nextcloud has five permission bits, but only read and create matter here.
     if (bits := fields.get("permissions", "")) in map(str, range(1, 32)):
         options["access"] = {value: name for name, value in PERMISSIONS.items()}.get(int(bits) & (READ | CREATE), "")
     if "expireDate" in fields:
@@ -175,7 +175,7 @@ def _end_of(day: str) -> str:
 
 
 def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:
-    """Describe a public link with the fields of a share in Nextcloud's API."""
+    """Serialise a public link as a Nextcloud share."""
     terms = link.terms
     path = "/" + "/".join(entry.names)
     until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
@@ -200,12 +200,12 @@ def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> objec
         **dict.fromkeys(("label", "name"), terms.label),
         "note": "",
         "hide_download": 0,
-        # Android's list of shares chooses each icon or thumbnail by these two fields.
+        # Android's share list uses these two fields to choose an icon or thumbnail.
         "mimetype": entry.entry.mime_type if isinstance(entry.entry, File) else FOLDER_TYPE,
         "has_preview": has_preview(entry.entry),
         "item_size": entry.size_bytes,
         "item_mtime": entry.entry.modified_at // 10**6 if entry.entry else 0,
-        # Nextcloud's server always sends the remaining fields, which mean nothing on this drive.
+        # Nextcloud's server always sends the remaining fields, but they have no meaning here.
         **dict.fromkeys(("file_parent", "storage", "mail_send"), 0),
         **dict.fromkeys(("storage_id", "share_with_displayname"), ""),
         **dict.fromkeys(("parent", "attributes"), None),

@@ -1,4 +1,4 @@
-"""Sign an app in by Login Flow v2, and out again."""
+"""Sign an app in with Login Flow v2, and sign it out."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ POLL = "/index.php/login/v2/poll"
 
 
 class Login:
-    """`public_url`: as in [web]."""
+    """The sign-in and sign-out routes for the apps. `public_url` is the setting from [web]."""
 
     def __init__(self, sign_in: DeviceSignIn, access_keys: AccessKeys, public_url: str) -> None:
         self._sign_in = sign_in
@@ -48,17 +48,17 @@ class Login:
     async def _poll(self, request: Request) -> Response:
         found = await self._sign_in.collect((await ocs.fields_of(request)).get("token", ""))
         if found is None:
-            # The body is empty, because Android would stop asking after any body.
+            # Android stops polling if the response has a body, so leave it empty.
             return Response(None, 404, ocs.HEADERS)
         granted = {"server": ocs.origin_of(request, self._public_url), "loginName": found[0], "appPassword": found[1]}
         return JSONResponse(granted, headers=ocs.HEADERS)
 
     async def _same_key(self, request: Request, _caller: Caller) -> object:
-        """Answer an app that wants to exchange the password of a QR code, which is a key already."""
+        """Return the caller's own key when an app asks to exchange a QR code's password, which is already a key."""
         return {"apppassword": key_of(request)}
 
     async def _end(self, _request: Request, caller: Caller) -> object:
-        """End the key of a device. One that a person has typed in may serve other programs, too."""
+        """Revoke the caller's key if it's a device key. A manually entered key may be used by other programs too."""
         if caller.key and caller.key.is_for_device:
             await self._access_keys.end(caller.account_id, caller.key.key_id)
         return []

@@ -1,6 +1,6 @@
-"""Show a customer's unread notices in the sync apps, through Nextcloud's API for notifications.
+"""Show a customer's unread notifications in the sync apps, using Nextcloud's notifications API.
 
-The apps poll this list. Dismissing a notification there marks the notice as read, also for the page.
+The apps poll this list. Dismissing a notification in an app also marks it as read in the web app.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Notifications:
         ]
 
     async def _unread(self, caller: Caller) -> Sequence[Listed]:
-        """Return the caller's unread notices. Only devices get any, because another key may be confined to a folder."""
+        """Return the caller's unread notifications. Only device keys get any: others may be limited to a folder."""
         if caller.key is None or not caller.key.is_for_device:
             return []
         return await self._notices.list(caller, with_read=False)
@@ -46,7 +46,7 @@ class Notifications:
         return [_notification(notice, caller, origin) for notice in await self._unread(caller)]
 
     async def _dismiss(self, request: Request, caller: Caller) -> object:
-        """Mark the notice whose number the path names as read. Without a number, mark all of them."""
+        """Mark the notification specified in the URL as read, or all notifications if none is specified."""
         numbers = [notice.number for notice in await self._unread(caller)]
         named = request.path_params.get("number")
         if named is not None:
@@ -56,7 +56,7 @@ class Notifications:
 
 
 def _notification(notice: Listed, caller: Caller, origin: str) -> dict[str, object]:
-    """Describe a notice with the fields of Nextcloud's API, whose times have whole seconds and a numeric zone."""
+    """Serialise a notification for Nextcloud's API, whose timestamps use whole seconds and a numeric offset."""
     whole_seconds, _, _ = rfc3339(notice.created_at).partition(".")
     return {
         "notification_id": notice.number,
@@ -70,8 +70,8 @@ def _notification(notice: Listed, caller: Caller, origin: str) -> dict[str, obje
         "link": origin + notice.path,
         "icon": f"{origin}/static/mark.svg",
         "actions": (),
-        # Nextcloud's server always sends these fields, and Android crashes on a missing map of parameters. While the
-        # rich texts are empty, the apps show `subject` and `message`.
+        # Nextcloud's server always sends these fields, and Android crashes if a parameter map is missing. When the rich
+        # text fields are empty, the apps show `subject` and `message` instead.
         "subjectRich": "",
         "subjectRichParameters": {},
         "messageRich": "",

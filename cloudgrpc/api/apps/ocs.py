@@ -1,4 +1,4 @@
-"""Wrap answers in the envelope of OCS, the apps' interface for everything but files."""
+"""Wrap responses in the envelope used by OCS, the apps' API for everything except files."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ HEADERS = {name: value for name, value in replies.HEADERS.items() if name != "Co
 
 
 def route(keys: KeyCalls, verb: str, path: str, endpoint: OcsEndpoint, rpc: str) -> Route:
-    """Return a route below /ocs/v1.php and /ocs/v2.php whose endpoint returns the data of the answer."""
+    """Return a route under /ocs/v1.php and /ocs/v2.php. `endpoint` returns the data to put in the envelope."""
     return keys.route(verb, PREFIX + path, partial(_respond, endpoint), rpc, _report)
 
 
@@ -44,7 +44,7 @@ def answer(request: Request, data: object) -> Response:
 
 
 async def fields_of(request: Request) -> dict[str, str]:
-    """Return the parameters in the query and in the body, which is a form or JSON. Raises: InvalidField."""
+    """Return the parameters from the query string and the form or JSON body. Raises: InvalidField."""
     body = await body_of(request, FORM_BYTES, FORM_S)
     if "json" not in request.headers.get("content-type", "") or not body:
         return {**request.query_params, **dict(parse_qsl(body.decode(errors="replace"), keep_blank_values=True))}
@@ -56,13 +56,13 @@ async def fields_of(request: Request) -> dict[str, str]:
 
 
 def origin_of(request: Request, public_url: str) -> str:
-    """Return the address by which the app reaches this drive."""
+    """Return the base URL that the app uses to reach this server."""
     configured = origins.OTHER_URL.get() or public_url.rstrip("/")
     return configured or f"{request.scope['scheme']}://{request.headers.get('host', '')}"
 
 
 async def _respond(endpoint: OcsEndpoint, request: Request, caller: Caller) -> Response:
-    # A form of another site can POST with a password that the browser remembers, but cannot add a header.
+    # CSRF protection: a form on another site can POST with a password cached by the browser, but can't add a header.
     if request.method == "POST" and "ocs-apirequest" not in request.headers:
         raise CrossSite
     return answer(request, await endpoint(request, caller))
@@ -84,7 +84,7 @@ def _envelope(
 
 
 def _fill(element: Element, value: object) -> Element:
-    """Write a value into an XML element, and return the element. True becomes "1"; False and None stay empty."""
+    """Write a value into an XML element and return the element. True becomes "1"; False and None are empty."""
     if isinstance(value, dict):
         for name, one in value.items():
             _fill(SubElement(element, name), one)

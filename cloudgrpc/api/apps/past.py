@@ -1,4 +1,4 @@
-"""Show the apps the trash and the older versions of a file as folders, out of which a MOVE restores."""
+"""Expose the trash and a file's previous versions to the apps as folders. A MOVE out of them restores the item."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ ROOT = "/remote.php/dav"
 
 
 class TrashFolder:
-    """Its entries are named by their IDs, because deleted files may have equal names."""
+    """The trash as a WebDAV folder. Entries are named by ID, because deleted files can have the same name."""
 
     def __init__(self, trash: Trash) -> None:
         self._trash = trash
@@ -81,7 +81,7 @@ class TrashFolder:
 
 
 class VersionFolders:
-    """A version is named by its time in seconds, from which Android builds its address."""
+    """Previous versions as WebDAV folders. A version's name is its Unix time, which Android uses to build its URL."""
 
     def __init__(self, versions: Versions, resources: Resources, files: FileDownload) -> None:
         self._versions = versions
@@ -110,7 +110,10 @@ class VersionFolders:
         return Response(status_code=201)
 
     async def _older(self, request: Request, caller: Caller) -> tuple[str, dict[int, Content]]:
-        """Return the file's ID, and its older versions by name. Those of one second take the following seconds."""
+        """Return the file's ID and its previous versions, keyed by their timestamp in seconds.
+
+        Versions created in the same second are moved to the following seconds, so that their names are unique.
+        """
         file_id = await self._resources.id_by_number(caller, to_number(request.path_params["number"], "path"))
         found, _ = await self._versions.list(caller, file_id, 0, "")
         older = {}
@@ -138,7 +141,7 @@ def _trashed(folder: Names, one: Trashed) -> str:
         "nc:trashbin-original-location": one.path.removeprefix("/"),
         "nc:trashbin-deletion-time": one.trashed_at // 10**6,
         "d:getlastmodified": format_date_time(one.trashed_at // 10**6),
-        # Android asks for the thumbnail by this ID.
+        # Android uses this ID to request the thumbnail.
         "oc:id": one.number,
         "oc:fileid": one.number,
         "oc:size": one.size_bytes + one.total_bytes,
@@ -162,7 +165,10 @@ def _version(folder: Names, time_s: int, one: Content) -> str:
 
 
 def _response(names: Names, values: Mapping[str, object]) -> str:
-    """Describe a file, or without a length a folder. Apps ask for these few properties and ignore further ones."""
+    """Build the WebDAV response for a file, or for a folder if `values` has no content length.
+
+    The apps only request these few properties, and ignore any extra ones.
+    """
     is_folder = "d:getcontentlength" not in values
     found = [f"<{tag}>{replies.text(str(value))}</{tag}>" for tag, value in values.items()]
     kind = f"<d:resourcetype>{'<d:collection/>' if is_folder else ''}</d:resourcetype>"

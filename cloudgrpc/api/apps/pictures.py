@@ -1,4 +1,4 @@
-"""Send the apps a thumbnail or a preview, of a file that they name by its number or path."""
+"""Serve thumbnails and previews to the apps, which identify a file by its number or path."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ PATHS = (
     "/index.php/apps/files/api/v1/thumbnail/{x}/{y}/{file:path}",
 )
 
-# A dense screen asks for up to this size in a grid. It gets a thumbnail, because a preview would cost many times the
-# data.
+# The largest size that a high-density screen requests for a grid tile. Tiles get a thumbnail, because a preview would
+# use many times more data.
 TILE_PIXELS = 512
 
-# This is half the screen of the longest phones.
+# Half the screen height of the tallest phones.
 HALF_SCREEN_PIXELS = 1600
 
-# The longer side of a shrunk preview lies between these sizes.
+# Limits on the longer side of a downscaled preview.
 MIN_PIXELS = 256
 MAX_PIXELS = 800
 
@@ -48,22 +48,22 @@ def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Rou
             file_id = await resources.id_by_number(caller, to_number(given["fileId"], "fileId"))
         else:
             file_id = await resources.id_at(DavRequest(caller, tuple(split_path(f"/{given.get('file', '')}", "file"))))
-        # Apps send -1 for a side that may have any length.
+        # The apps send -1 for a side that can be any length.
         short, long = sorted(to_number(given.get(side, "0").removeprefix("-"), side) for side in "xy")
-        # Android asks for half the size of its screen, both for the viewer and for each tile of the media tab.
+        # Android requests half its screen size, both for the viewer and for each tile in the media tab.
         is_screen = 1 < short < long
         size: Size = "thumbnail" if long <= TILE_PIXELS and not is_screen else "preview"
-        # The last argument spares reading the picture if the request's entity tag shows that the app has it already.
+        # The last argument skips reading the image if the request's ETag shows that the app already has it.
         picture = await previews.read(caller, file_id, 0, size, conditional.is_settled(request))
         if is_screen and long <= HALF_SCREEN_PIXELS:
             picture = await previews.shrunk(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
-        # This is the entity tag of the file, as the app has listed it.
+        # The file's ETag, as the app saw it in its listing.
         etag = (given.get("c") or given.get("etag", "")).strip('"')
         return picture_response(
             request,
             picture,
             size,
-            # An address that names the file's current version may be cached without asking again.
+            # A URL that identifies the file's current version can be cached without revalidation.
             names_version=f'"{etag}"' in etags(picture.file, DavRequest(caller, (), is_by_app=True)),
         )
 

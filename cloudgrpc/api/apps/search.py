@@ -1,4 +1,4 @@
-"""Find files for the phones: the media tab, favourites, recent files, and names."""
+"""File search for the mobile apps: the media tab, favourites, recent files and search by name."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.webdav.reading import Resource
 
-    # This function takes the size of a page and its token.
+    # A function that fetches one page, given a page size and a page token.
     Pages = Callable[[int, str], Awaitable[tuple[list[Found], str]]]
 
 ROOT = "/remote.php/dav"
@@ -52,7 +52,7 @@ NAMES_AT_ONCE = 25
 
 
 class Search:
-    """`public_url`: as in [web]."""
+    """The search routes for the apps. `public_url` is the setting from [web]."""
 
     def __init__(self, searching: Searching, resources: Resources, methods: Methods, public_url: str) -> None:
         self._searching = searching
@@ -69,12 +69,12 @@ class Search:
         ]
 
     async def report(self, request: Request, dav: DavRequest) -> Response:
-        """Answer REPORT for a folder."""
+        """Handle a REPORT request for a folder."""
         return await self._answer(dav, report_in(await xml_of(request)))
 
     async def _search(self, request: Request, caller: Caller) -> Response:
         query = search_in(await xml_of(request))
-        # The scope is "files/USER/FOLDER/…". The padding stands in for the parts that a shorter scope lacks.
+        # The scope is "files/USER/FOLDER/...". Pad it so that a shorter scope can still be unpacked.
         parts = [*paths.split_path(f"/{query.scope.removeprefix(ROOT)}", "scope"), "", ""]
         _, user, *names = parts
         mounts.check_user(user, caller)
@@ -95,7 +95,7 @@ class Search:
         return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
 
     async def _by_name(self, request: Request, caller: Caller) -> object:
-        """Answer the search field of newer apps."""
+        """Handle a query from the search box in newer apps."""
         skipped = min(parameters.number(request, "cursor") or 0, MAX_RESULTS)
         query = Query(bodies.Wanted(), limit=NAMES_AT_ONCE, skipped=skipped, name=request.query_params.get("term", ""))
         found = await self._resources.by_ids(caller, await self._ids(DavRequest(caller, ()), query))
@@ -104,17 +104,17 @@ class Search:
         return {"name": "Files", "isPaginated": has_more, "entries": entries, "cursor": skipped + len(found)}
 
     async def _ids(self, dav: DavRequest, query: Query) -> list[str]:
-        """Return the IDs of the entries that a query finds, after its offset and up to its limit.
+        """Return the IDs of the entries that match a query, applying its offset and limit.
 
-        Results by name and favourites are sorted by name, folders first. A query for MIME types returns media, and any
-        other returns recent files.
+        Name matches and favourites are sorted by name, folders first. Otherwise, a query with MIME types returns media,
+        and any other query returns recent files.
         """
         if query.number is not None:
             with suppress(Missing):
                 return [await self._resources.id_by_number(dav.person, query.number)]
             return []
         place, _ = await self._resources.find(dav, with_usage=False)
-        # A path without an entry of its own has no folder to search, but `_media` still searches the shares below it.
+        # A path with no entry of its own has no folder to search, but `_media` still searches the shares under it.
         folder_id = place.entry.entry_id if place.entry else None
         end = query.skipped + query.limit
         pages = _nothing if folder_id is None else self._pages(dav.person, folder_id, query)
@@ -128,9 +128,9 @@ class Search:
         return [entry.file_id if isinstance(entry, File) else entry.folder_id for entry in found[query.skipped : end]]
 
     async def _media(self, dav: DavRequest, folder_id: str | None, query: Query, count: int) -> list[File]:
-        """Return the newest pictures and videos in a folder, and in the shares that appear below it.
+        """Return the newest photos and videos in a folder, including the shares that appear under it.
 
-        The shares must be included, because Android deletes the files that it knows but does not find in the answer.
+        Shares must be included, because Android deletes any files it knows about that are missing from the response.
         """
         shares = await self._resources.shares(dav.person)
         shared_entries = [share.entry for share in shares if share.entry and _is_inside(share, dav)]
@@ -141,7 +141,7 @@ class Search:
             if searched_id:
                 found += await self._media_in_folder(dav.person, searched_id, query, count)
 
-        # One share may lie inside another, so a file may have been found twice.
+        # Shares can be nested, so the same file may have been found twice.
         files = {}
         for entry in found:
             if isinstance(entry, File) and query.covers(_moment(entry, query)):
@@ -149,8 +149,9 @@ class Search:
         return sorted(files.values(), key=lambda file: (_moment(file, query), file.file_id), reverse=True)
 
     async def _media_in_folder(self, person: Caller, folder_id: str, query: Query, count: int) -> list[File | Folder]:
-        """Return up to `count` pictures and videos below a folder, and as many again that have no media details."""
-        # Android deletes its offline copy of each photo that the answer leaves out, so it leaves out only locked ones.
+        """Return up to `count` photos and videos under a folder, plus up to `count` that have no media metadata."""
+        # Android deletes its offline copy of any photo missing from the response, so include hidden photos and omit
+        # only locked ones.
         decoded = PhotoFilter(
             folder_id, since=query.since, before=query.before, is_by_change=query.is_by_change, with_hidden=True
         )
@@ -174,7 +175,7 @@ class Search:
 
 
 async def _first(pages: Pages, query: Query, count: int) -> list[File | Folder]:
-    """Return up to `count` entries of the wanted types."""
+    """Return up to `count` entries that match the query's types."""
     found = list["File | Folder"]()
     token = ""
     while True:
@@ -189,7 +190,7 @@ async def _nothing(_size: int, _token: str) -> tuple[list[Found], str]:
 
 
 def _has_type(entry: File | Folder, query: Query) -> bool:
-    """Return whether a file has a wanted MIME type, or its name makes it such a picture or video."""
+    """Return whether a file has a requested MIME type, or is a requested kind of media according to its name."""
     if not isinstance(entry, File):
         return False
     by_name = {"picture": "image/", "video": "video/"}.get(entry.media.kind if entry.media else "", "")

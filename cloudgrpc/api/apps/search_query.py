@@ -1,4 +1,4 @@
-"""Read the body of SEARCH (RFC 5323) and of the report `filter-files`, as far as the apps use them."""
+"""Parse the bodies of SEARCH requests (RFC 5323) and `filter-files` reports. Only covers what the apps use."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ MAX_RESULTS = 5000
 
 @dataclass
 class Query:
-    """What is searched for. Times are microseconds since 1970, and None is no limit."""
+    """Search criteria. Times are in microseconds since 1970, and None means no limit."""
 
     wanted: bodies.Wanted
-    # The scope is an address below /remote.php/dav.
+    # A URL path under /remote.php/dav.
     scope: str = ""
     limit: int = MAX_RESULTS
     skipped: int = 0
-    # A file's MIME type must begin with one of these.
+    # MIME type prefixes. A file must match one of them.
     types: tuple[str, ...] = ()
-    # A file's name must contain this text.
+    # Text that the file name must contain.
     name: str = ""
     number: int | None = None
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
-    # The times are those of the last change, and not those at which a picture was taken.
+    # Whether the times refer to when a file was last modified, rather than when a photo was taken.
     is_by_change: bool = True
 
     def covers(self, moment: int) -> bool:
@@ -47,7 +47,7 @@ class Query:
 
 
 def search_in(body: bytes) -> Query:
-    """Return what a search asks for. Conditions that no app relies on are ignored. Raises: InvalidField."""
+    """Parse a SEARCH body, ignoring conditions that no app relies on. Raises: InvalidField."""
     search = bodies.parse(body, f"{DAV}searchrequest").find(f"{DAV}basicsearch")
     if search is None:
         raise InvalidField(field="body", reason="must contain a basicsearch element")
@@ -61,7 +61,10 @@ def search_in(body: bytes) -> Query:
 
 
 def report_in(body: bytes) -> Query:
-    """Return what the report asks for. Its only other rule is for tags, which no file has. Raises: InvalidField."""
+    """Parse a `filter-files` report. Raises: InvalidField.
+
+    Only the favourites rule is supported. The only other rule filters by tag, and our files don't have tags.
+    """
     report = bodies.parse(body, f"{OC}filter-files")
     query = Query(bodies.wanted_by(report.iterfind(f"{DAV}prop/*")))
     query.only_favourites = report.find(f"{OC}filter-rules/{OC}favorite") is not None
@@ -73,7 +76,7 @@ def _add(query: Query, conditions: Element | None) -> None:
     for one in () if conditions is None else conditions:
         operator = one.tag.removeprefix(DAV)
         name = next((prop.tag for prop in one.iterfind(f"{DAV}prop/*")), "")
-        # Both operators are treated alike, because apps use `or` only to join types.
+        # Treat both operators the same, because the apps only use `or` to combine types.
         if operator in {"and", "or"}:
             _add(query, one)
         else:
@@ -81,9 +84,9 @@ def _add(query: Query, conditions: Element | None) -> None:
 
 
 def _compare(query: Query, operator: str, name: str, value: str) -> None:
-    """Add one comparison of the property `name` with `value` to the query. Unknown properties are ignored.
+    """Add a comparison between the property `name` and `value` to the query. Ignore unknown properties.
 
-    A comparison of times counts only for the time by which the results are ordered. "%" is the wildcard of `like`.
+    A time comparison only applies if the results are sorted by that time. "%" is the wildcard for `like`.
     """
     is_time = name == (CHANGED if query.is_by_change else TAKEN)
     if name == f"{DAV}getcontenttype":
@@ -91,12 +94,12 @@ def _compare(query: Query, operator: str, name: str, value: str) -> None:
     elif name == f"{DAV}displayname":
         query.name = value.strip("%")
     elif name == f"{OC}fileid":
-        # Clients also send the value of `oc:id` here, which begins with the number.
+        # Clients may also send the `oc:id` value here, which starts with the file's number.
         query.number = to_number(value.partition("oc")[0], "fileid")
     elif name == f"{OC}favorite":
         query.only_favourites = True
     elif is_time and operator in {"gt", "gte"}:
-        # Apps know only whole seconds.
+        # The apps only work in whole seconds.
         query.since = _moment(value) + (SECOND_US if operator == "gt" else 0)
     elif is_time and operator in {"lt", "lte"}:
         query.before = _moment(value) + (SECOND_US if operator == "lte" else 0)
@@ -107,7 +110,7 @@ def _number(search: Element, path: str) -> int:
 
 
 def _moment(text: str) -> int:
-    """Read seconds since 1970, or a date of HTTP or ISO 8601."""
+    """Parse a Unix timestamp in seconds, an HTTP date or an ISO 8601 date into microseconds since 1970."""
     if (moment_ns := time_ns(text)) is not None:
         return moment_ns // 10**9 * SECOND_US
     try:

@@ -1,4 +1,4 @@
-"""Tell an app what this server offers, and whose key it holds."""
+"""Tell an app what this server supports, and which user its key belongs to."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.meta.accounts.accounts import Caller
 
-# Android refuses capabilities without an interval. The desktop app ignores it, and asks every 30 s.
+# Android rejects capabilities that have no poll interval. The desktop app ignores it and polls every 30 s.
 POLL_S = 60
 
-# Apps upload in parts of this size, so a broken line loses at most this much.
+# The part size for uploads from the apps, which limits how much is lost when a connection drops.
 PART_BYTES = 8 * MIB
 
 
@@ -39,7 +39,7 @@ class ServerFacts:
     def routes(self, keys: KeyCalls) -> list[Route]:
         return [
             Route("/status.php", self._status),
-            # This route needs no key, because apps ask before they have one.
+            # This route doesn't require a key, because the apps request it before they have one.
             Route(f"{ocs.PREFIX}/cloud/capabilities", self._capabilities),
             ocs.route(keys, "GET", "/cloud/user", self._user, "AuthService/WhoAmI"),
             ocs.route(keys, "GET", "/cloud/users/{user}", self._user, "AuthService/WhoAmI"),
@@ -61,7 +61,7 @@ class ServerFacts:
         return JSONResponse(status, headers=ocs.HEADERS)
 
     async def _capabilities(self, request: Request) -> Response:
-        """Answer with every key that Android insists on."""
+        """Return the server's capabilities, including every field that Android requires."""
         apps = self._config.apps
         title = (await self._site.for_pages()).title
         version = {"major": apps.version, "minor": 0, "micro": 0, "string": f"{apps.version}.0.0", "edition": ""}
@@ -75,7 +75,7 @@ class ServerFacts:
                 "versioning": True,
             },
             "checksums": {"supportedTypes": ["SHA1"], "preferredUploadType": "SHA1"},
-            # Without this, the losing edit of a conflict would exist on one computer only.
+            # Without this, the edit that loses a conflict would only exist on one computer.
             "uploadConflictFiles": True,
             "files_sharing": links.capabilities(self._links),
             "notifications": {"ocs-endpoints": ["list", "delete", "delete-all"]},
@@ -90,28 +90,28 @@ class ServerFacts:
         percent = round(100 * used / total, 2) if total else 100
         name = caller.full_name if phone_of(request.headers.get("user-agent", "")) else _name_with_device(caller)
         return {
-            # The ID goes into paths, so it must stay the same when the e-mail address changes.
+            # The ID is used in paths, so it must stay the same when the email address changes.
             "id": caller.account_id,
             "enabled": True,
             **dict.fromkeys(("display-name", "displayname"), name),
             "email": caller.email,
             "quota": {"free": max(0, total - used), "used": used, "total": total, "relative": percent, "quota": total},
-            # Nextcloud's server always sends these fields of a profile, which this drive does not keep.
+            # Nextcloud's server always sends these profile fields, but we don't store them.
             **dict.fromkeys(("phone", "address", "website", "twitter"), ""),
             "groups": (),
         }
 
 
 def _name_with_device(caller: Caller) -> str:
-    """Return a name that differs on each device.
+    """Return a display name that's different on each device.
 
-    The desktop app names a conflict copy by it and by the file's time, and aborts every sync if that name is taken.
-    After a restore, all computers make a copy of the same files with the same times.
+    The desktop app names a conflict copy using the display name and the file's timestamp, and aborts every sync if that
+    name is taken. After a restore, every computer makes conflict copies of the same files with the same timestamps.
     """
     return f"{caller.full_name} - {caller.key.name}" if caller.key else caller.full_name
 
 
 def _text_on(color: str) -> str:
-    """Return black or white, whichever is easier to read on the colour (brightness by ITU-R BT.601)."""
+    """Return black or white, whichever is more readable on `color` (using ITU-R BT.601 brightness)."""
     red, green, blue = bytes.fromhex(color[1:])
     return "#000000" if 0.299 * red + 0.587 * green + 0.114 * blue > 0.6 * 255 else "#ffffff"

@@ -1,7 +1,7 @@
-"""Answer the phones' request for an address from which a player reads a video or song.
+"""Give the mobile apps a URL that a media player can use to stream video or audio.
 
-The app asks with its password, as in Nextcloud's "direct" API. It hands the address to the phone's player, which then
-reads the file in ranges without any password. `StreamLinks` signs and checks the address.
+As in Nextcloud's "direct" API, the app requests the URL using its password. It passes the URL to the phone's player,
+which reads the file with range requests and no password. `StreamLinks` signs and verifies the URL.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ def routes(
     async def send_file(request: Request) -> Response:
         player, asked = await links.open(request.path_params["token"])
 
-        # The address was given for the content of that moment. A rewind could otherwise hand an old draft to it.
+        # The URL is only valid for the content the file had when it was issued. Otherwise, a rewind could expose an old
+        # draft through it.
         return await files.unchanged_content(request, player, asked.file_id, since_at=asked.asked_at)
 
     return [

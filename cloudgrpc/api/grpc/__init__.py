@@ -1,1 +1,1 @@
-"""The gRPC services, and the interceptors that every call passes. The HTTP routes call the same services."""
+"""The gRPC services, and the interceptors that every request passes through. The HTTP routes call the same services."""

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from cloudgrpc.api.calls import GuardedRpc
     from cloudgrpc.api.grpc.interceptors import Context, Handler
 
-# These RPCs receive or send messages as raw bytes, which saves copies of a file's content: see network/wire.py.
-# Each upload stands here with the field that its first message must have.
+# These RPCs send or receive messages as raw bytes, to avoid copying file content: see network/wire.py. Each upload RPC
+# maps to the field that its first message must contain.
 UPLOADS = {"UploadFile": "metadata", "PutChunks": "header"}
 DOWNLOAD = "DownloadFile"
 
@@ -33,16 +33,16 @@ def add_rpcs(server: grpc.aio.Server, rpcs: Iterable[GuardedRpc], silence_s: flo
         handlers = handlers_by_service.setdefault(service_name, {})
         handlers[rpc.method.name] = _handler(rpc, silence_s)
 
-    # gRPC's generated code registers each service in both of these ways, too.
+    # Register each service in both ways, as gRPC's generated code does.
     for service_name, handlers in handlers_by_service.items():
         server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(service_name, handlers)])
         server.add_registered_method_handlers(service_name, handlers)
 
 
 def _handler(rpc: GuardedRpc, silence_s: float) -> Handler:
-    """Return the kind of gRPC handler that fits the RPC: unary, with a stream of requests, or with one of responses.
+    """Return the right kind of gRPC handler for the RPC: unary, client-streaming or server-streaming.
 
-    For a stream of requests the handler reads the first message itself, because the access check needs it.
+    A client-streaming handler reads the first message itself, because the access check needs it.
     """
     method = rpc.method
     request_type: Any = GetMessageClass(method.input_type)

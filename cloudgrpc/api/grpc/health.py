@@ -1,4 +1,4 @@
-"""Serve gRPC's standard health checks and reflection, for load balancers and for people with grpcurl."""
+"""Serve the standard gRPC health and reflection services, for load balancers and grpcurl users."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ log = logging.getLogger(__name__)
 
 EVERY_S = 1.0
 
-# In gRPC's health protocol, the empty name stands for the whole process.
+# In the gRPC health protocol, an empty service name means the whole process.
 ALL = ""
 
 PACKAGE = pb.DESCRIPTOR.package
@@ -32,10 +32,10 @@ STATUSES = {True: HealthCheckResponse.SERVING, False: HealthCheckResponse.NOT_SE
 
 
 class HealthReporter:
-    """Report for each service whether it works now.
+    """Reports the current health of each service.
 
-    `look` returns what the process can do. `services`: their full names. Those in WRITING, and the process as a whole,
-    count as working only while files can be written.
+    `look` returns the readiness of the process, and `services` lists the full service names. The services in `WRITING`,
+    and the process as a whole, are only healthy while files can be written.
     """
 
     def __init__(self, look: Callable[[], Awaitable[Ready]], services: Collection[str]) -> None:
@@ -44,7 +44,7 @@ class HealthReporter:
         self._health = health.aio.HealthServicer()
 
     def add_to(self, server: grpc.aio.Server) -> None:
-        """Add the health service to the server, and reflection of all its services."""
+        """Add the health service to the server, and enable reflection for all services."""
         health_pb2_grpc.add_HealthServicer_to_server(self._health, server)
         names = [*self._services, health.SERVICE_NAME, reflection.SERVICE_NAME]
         reflection.enable_server_reflection(names, server)
@@ -66,10 +66,10 @@ class HealthReporter:
             await self._health.set(name, STATUSES[serves])
 
     async def stop(self) -> None:
-        """Report from now on that nothing works."""
+        """Report every service as not serving from now on."""
         await self._health.enter_graceful_shutdown()
 
 
 def services_of(*names: str) -> list[str]:
-    """Return the full names of these services, or of all services without arguments."""
+    """Return the full names of the given services, or of all services if none are given."""
     return [f"{PACKAGE}.{name}" for name in names or pb.DESCRIPTOR.services_by_name]

@@ -1,4 +1,4 @@
-"""Check the certificates of callers, on ports where every caller must present one."""
+"""Check client certificates on ports that require them."""
 
 from __future__ import annotations
 
@@ -25,36 +25,37 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
     Context = grpc.aio.ServicerContext[Any, Any]
-    # This stands for grpc.RpcMethodHandler, whose attributes have no types.
+    # An alias for grpc.RpcMethodHandler, whose attributes are untyped.
     Handler = Any
 
 log = logging.getLogger(__name__)
 
-# gRPC gives the caller's certificate this name among the properties of a call.
+# The key of the client certificate in gRPC's auth context.
 CERTIFICATE = "x509_pem_cert"
 
 MAX_KNOWN = 1024
 
-# These roles cover every machine of the cluster.
+# The roles of all machines in the cluster.
 ANYBODY = frozenset({GATEWAY, NODE})
 
 ONLY_GATEWAYS = frozenset({GATEWAY})
 ONLY_NODES = frozenset({NODE})
-# The roles that may call methods of NodeService, by the callers that their rules name.
+# The roles allowed to call a NodeService method, keyed by the `callers` value of the method's rule.
 AT_GATEWAYS: Mapping[int, frozenset[str]] = {pb.Rule.NODE: ONLY_NODES}
 AT_NODES: Mapping[int, frozenset[str]] = {pb.Rule.MACHINE: ANYBODY}
 
-# The certificate of the current call's caller; None on ports that do not require one.
+# The client certificate of the current call, or None on ports that don't require one.
 CALLER: ContextVar[PresentedCertificate | None] = ContextVar("caller", default=None)
 
 
 class Identities(grpc.aio.ServerInterceptor):
-    """Refuse callers whose certificate does not allow the call.
+    """Rejects callers whose certificate doesn't permit the call.
 
-    `allowed`: AT_GATEWAYS or AT_NODES. Only gateways may call the other methods of NodeService. Every
-    role may call other services, such as health. `refusal(certificate)` returns why a certificate is refused although
-    it has not expired, or None. Must come after ErrorsToStatuses, which turns the errors of this interceptor into
-    statuses.
+    `allowed` is `AT_GATEWAYS` or `AT_NODES`. NodeService methods that it doesn't cover can only be called by gateways.
+    Any role can call other services, such as health. `refusal(certificate)` returns the error to reject an unexpired
+    certificate with, or None to accept it.
+
+    Must come after `ErrorsToStatuses`, which converts this interceptor's errors to gRPC statuses.
     """
 
     def __init__(
@@ -92,7 +93,7 @@ class Identities(grpc.aio.ServerInterceptor):
         if presented is None or presented.identity.role not in roles:
             identity = presented.identity.host if presented else "none from this cluster"
             raise _logged(context, IdentityWrong(method=name, needed=_role_names(roles), shown=identity))
-        # The certificate may have expired after the connection began.
+        # The certificate may have expired since the connection was opened.
         if presented.expires_at < time.time():
             raise _logged(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
         if error := await self._refusal(presented):
@@ -105,13 +106,13 @@ class Identities(grpc.aio.ServerInterceptor):
 
 
 def node_named(request: object, context: Context) -> str:
-    """Return the node for which a call speaks. A stream of requests names it in the metadata."""
+    """Return the ID of the node a call claims to come from. Streaming calls send it in the metadata."""
     in_metadata = next((value for key, value in context.invocation_metadata() or () if key == NODE_KEY), "")
     return str(getattr(request, "node_id", in_metadata))
 
 
 def shown_by(context: Context) -> PresentedCertificate | None:
-    """Return the certificate that the caller presented, or None if it has none of this cluster."""
+    """Return the caller's certificate, or None if it didn't present one from this cluster."""
     pem = next(iter(context.auth_context().get(CERTIFICATE, ())), b"")
     return _read(bytes(pem)) if pem else None
 

@@ -1,4 +1,4 @@
-"""Intercept every RPC: count it, turn errors into gRPC statuses, limit callers, and protect calls between machines."""
+"""Intercept RPCs to record metrics, convert errors to statuses, limit callers and authenticate machines."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.system.meters import Meters
 
-    # This function returns the request, or raises InvalidField if it was invalid.
+    # A function that returns the request, or raises InvalidField if the request is invalid.
     Check = Callable[[object], object]
 
 log = logging.getLogger(__name__)
@@ -37,12 +37,12 @@ READ_METADATA = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
-# This stands for grpc.RpcMethodHandler, whose attributes have no types.
+# An alias for grpc.RpcMethodHandler, whose attributes are untyped.
 Handler = Any
 
 
 class RequestMeter(grpc.aio.ServerInterceptor):
-    """Count every call by method and status, and measure its duration. Must be the outermost interceptor."""
+    """Counts calls by method and status, and measures their duration. Must be the outermost interceptor."""
 
     def __init__(self, meters: Meters) -> None:
         self._meters = meters
@@ -52,7 +52,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
     ) -> Handler:
         handler = await continuation(details)
         if handler is None:
-            # One label for all unknown methods, because callers can invent any number of them.
+            # Unknown methods share one label, because callers can make up any number of them.
             self._meters.requests.labels("other", "UNIMPLEMENTED").inc()
             return None
         kind = _kind(handler)
@@ -60,7 +60,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         return handler._replace(**{kind: self._metered(getattr(handler, kind), method)})
 
     def _metered(self, behaviour: Callable[..., Any], method: str) -> Callable[..., Any]:
-        """Wrap an RPC's handler function so that its status and duration are counted when it ends."""
+        """Wrap an RPC handler to record its status and duration when it finishes."""
         began = clock.monotonic()
 
         def record(context: Context, failure: BaseException | None) -> None:
@@ -96,9 +96,9 @@ class RequestMeter(grpc.aio.ServerInterceptor):
 
 
 class ErrorsToStatuses(grpc.aio.ServerInterceptor):
-    """Turn a CloudError into its gRPC status, and any other exception into INTERNAL with a reference to the log.
+    """Converts a CloudError to its gRPC status, and any other exception to INTERNAL with a log reference.
 
-    `on_error(method, error)` is called for every CloudError, and `adapt_advice(error)` before it is sent.
+    `on_error(method, error)` is called for every CloudError. `adapt_advice(error)` is called before the error is sent.
     """
 
     def __init__(
@@ -117,7 +117,7 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
             return None
         kind = _kind(handler)
         behaviour = getattr(handler, kind)
-        # A behaviour that writes its answers to the context is guarded like one with a single answer.
+        # A handler that writes its responses to the context is wrapped like a unary handler.
         guard = self._guard_stream if inspect.isasyncgenfunction(behaviour) else self._guard_unary
         parse = handler.request_deserializer and _guarded_parser(handler.request_deserializer, str(details.method))
         check = _readable_each if parse and handler.request_streaming else _readable
@@ -148,10 +148,10 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
         return guarded
 
     async def _fail(self, context: Context, method: str, error: Exception) -> NoReturn:
-        """End a failed call with the gRPC status for its error. An AbortError has set its status already."""
+        """Abort a failed call with the gRPC status for its error. An AbortError has already set a status."""
         if isinstance(error, grpc.aio.AbortError):
             raise error
-        # This error means that a write failed before gRPC had cancelled the call.
+        # gRPC raises this when a write fails before it has cancelled the call.
         if isinstance(error, grpc.aio.InternalError):
             await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
         failure = calls.reported(method, error, self._on_error)
@@ -162,9 +162,9 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
 
 
 class Visitors(grpc.aio.ServerInterceptor):
-    """Find out who makes a call, and let `Calls` admit it.
+    """Identifies the caller and runs the admission checks in `Calls`.
 
-    Must come after ErrorsToStatuses, which turns the errors of this interceptor into statuses.
+    Must come after `ErrorsToStatuses`, which converts this interceptor's errors to gRPC statuses.
     """
 
     def __init__(self, admission: calls.Calls, *, behind_proxy: bool) -> None:
@@ -191,7 +191,7 @@ class Visitors(grpc.aio.ServerInterceptor):
 
 
 def preceded_by(check: Callable[[object, Context], Awaitable[None]], handler: Handler) -> Handler:
-    """Return a handler that awaits `check` before the given one."""
+    """Wrap a handler so that `check` runs before it."""
     kind = _kind(handler)
     behaviour = getattr(handler, kind)
 
@@ -209,7 +209,7 @@ def preceded_by(check: Callable[[object, Context], Awaitable[None]], handler: Ha
 
 
 class ClusterSecret(grpc.aio.ServerInterceptor):
-    """Refuse calls to NodeService without the cluster's secret, from gateways and nodes alike."""
+    """Rejects NodeService calls that don't carry the cluster secret, whether from gateways or nodes."""
 
     def __init__(self, secret: AnySecret) -> None:
         self._secret = secret
@@ -222,30 +222,30 @@ class ClusterSecret(grpc.aio.ServerInterceptor):
             return handler
         presented = next((value for key, value in details.invocation_metadata or () if key == rpc.SECRET_KEY), "")
         presented = presented.encode() if isinstance(presented, str) else presented
-        # All secrets are compared, so that the duration does not reveal which one matched.
+        # Compare against every secret, so that timing doesn't reveal which one matched.
         matches = [hmac.compare_digest(presented, accepted.encode()) for accepted in self._secret.accepted]
         if any(matches):
             return handler
 
         async def refuse(_request: object, context: Context) -> NoReturn:
             log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
-            # No earlier interceptor may have recorded the caller.
+            # The caller may not have been recorded by an earlier interceptor.
             if not VISITOR.get().host:
                 VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
             raise ClusterSecretWrong
 
-        # A unary handler can also refuse a stream.
+        # A unary handler can reject streaming calls too.
         return grpc.unary_unary_rpc_method_handler(refuse)
 
 
 def release_frames(error: BaseException | None) -> None:
-    """Release the objects that an exception's traceback holds.
+    """Release the objects referenced by an exception's traceback.
 
-    gRPC keeps an exception until the next garbage collection, which is rare. The tracebacks of refused calls would hold
-    hundreds of requests, of 4 MiB each.
+    gRPC keeps an exception alive until the next garbage collection, and those are infrequent. The tracebacks of
+    rejected calls would keep hundreds of 4 MiB requests in memory.
 
-    `traceback.clear_frames` must not be used for this. All tasks of a failed batch share one exception, and clearing
-    their frames would end those that have caught it and wait for something else.
+    Don't use `traceback.clear_frames` for this. All tasks in a failed batch share one exception, and clearing their
+    frames would kill any task that has caught it and is now awaiting something else.
     """
     while error is not None:
         error.__traceback__ = None
@@ -253,9 +253,9 @@ def release_frames(error: BaseException | None) -> None:
 
 
 def _guarded_parser(parse: Callable[[bytes], object], method: str) -> Callable[[bytes], object]:
-    """Return a parser that returns an InvalidField for a message that is invalid or beyond the limits.
+    """Wrap a parser so that it returns an InvalidField for a message that is invalid or exceeds the limits.
 
-    If the parser raised it, gRPC would answer UNKNOWN and print a traceback.
+    If the parser raised the error instead, gRPC would respond with UNKNOWN and print a traceback.
     """
     kind = _request_type(method)
 
@@ -274,7 +274,10 @@ def _guarded_parser(parse: Callable[[bytes], object], method: str) -> Callable[[
 
 @functools.cache
 def _request_type(method: str) -> Descriptor | None:
-    """Return None for NodeService, whose callers are machines of the cluster and may send long lists."""
+    """Return the descriptor of a method's request type, for checking message limits.
+
+    Returns None for NodeService, whose callers are cluster machines that may send long lists.
+    """
     if not method.startswith(NODE_SERVICE):
         with contextlib.suppress(KeyError):
             return descriptor_pool.Default().FindMethodByName(method[1:].replace("/", ".")).input_type
@@ -293,18 +296,18 @@ async def _readable_each(requests: Any) -> AsyncIterator[object]:
 
 
 def _status(context: Context, failure: BaseException | None) -> str:
-    """Return gRPC's name for the status with which a call ended."""
+    """Return the name of the gRPC status that a call finished with."""
     if failure is None:
         return "OK"
     code = context.code()
     if isinstance(code, grpc.StatusCode) and code is not grpc.StatusCode.OK:
         return code.name
-    # The caller has disconnected, which cancels the task or closes the generator.
+    # The caller disconnected, which cancels the task or closes the generator.
     return "CANCELLED"
 
 
 def _kind(handler: Handler) -> str:
-    """Return the name of the one behaviour that a handler has, such as unary_stream."""
+    """Return the name of the attribute that holds a handler's function, such as unary_stream."""
     names = {False: "unary", True: "stream"}
     return f"{names[handler.request_streaming]}_{names[handler.response_streaming]}"
 

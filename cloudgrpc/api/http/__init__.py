@@ -1,1 +1,1 @@
-"""The HTTP endpoints: the page and its calls, transfers, public links, the console, Campay's webhook, monitoring."""
+"""HTTP endpoints: the web app and its API, transfers, public links, admin console, Campay webhook and monitoring."""

@@ -1,4 +1,4 @@
-"""Send everything that is stored about a person as a download: GET /account.json."""
+"""Serve all the data stored about a user as a download: GET /account.json."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ NAME = "account.json"
 
 def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> list[Route]:
     async def export(request: Request) -> Response:
-        # The owner of a closed account may export it, too.
+        # The owner of a closed account can still export it.
         caller = await accounts.owner(calls.cookie.token_in(request))
 
         async def write_body(write: Write) -> None:

@@ -1,4 +1,4 @@
-"""Give the pages the operator's name, logo and terms."""
+"""Serve the site's name, logo and terms for use in web pages."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
         return conditional.from_memory(request, json.dumps(named).encode(), headers)
 
     async def plain_terms(request: Request) -> Response:
-        """For the visitors of links, whose browsers may run no script."""
+        """Return the terms as plain text for link visitors, whose browsers may not run JavaScript."""
         language = languages.best([request.query_params.get("lang", "")])
         _, text = await site.terms_for(Locale(language))
         return PlainTextResponse(text, 200 if text else 404, {"Cache-Control": REVALIDATED})
@@ -54,7 +54,7 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
 
 
 def public_facts(site: SiteSettings) -> dict[str, object]:
-    """Return what every visitor may know. The domains are left out, because they may name the operator's customers."""
+    """Return the public site settings. Domains are left out because they may identify the admin's customers."""
     return {
         "name": site.name,
         "logo": site.logo_path,

@@ -10,22 +10,24 @@ from starlette.responses import Response
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
-# A shorter body is not compressed, because it takes one packet anyway.
+# Shorter bodies aren't compressed, because they already fit in one packet.
 PACKET_BYTES = 1400
 
 LEVEL = 4
 
 
 class Compressed(Response):
-    """Send another response compressed, large pieces of it in a thread.
+    """Wraps another response and compresses it, using a thread for large pieces.
 
-    It must hold no secret beside text that others can choose, because its length would reveal the secret (BREACH).
+    The response must not contain a secret alongside text that other people control, because the compressed length would
+    leak the secret (BREACH).
     """
 
     def __init__(self, plain: Response) -> None:
         self.status_code = plain.status_code
         self.raw_headers = plain.raw_headers
-        # The middleware would otherwise prepare its list of compressed media types for each response, twice.
+        # Without the empty tuple, the middleware would process its list of already compressed media types twice for
+        # each response.
         self._app = GZipMiddleware(plain, PACKET_BYTES, LEVEL, exclude_content_types=())
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -1,4 +1,4 @@
-"""Answer conditional and range requests. Every route that serves bytes does so through this module."""
+"""Handle conditional and range requests. Every route that serves bytes goes through this module."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ if TYPE_CHECKING:
 
 READS = frozenset({"GET", "HEAD"})
 
-# With this header, browsers keep the content, but ask each time whether they may still show it.
+# Lets browsers cache the content, but makes them revalidate it on every use.
 CHECKED = {"Cache-Control": "private, no-cache"}
 
-# For an address that names its version. A browser shows the content again only to the same session.
+# For URLs that include the version. Browsers only reuse the cached content within the same session.
 KEPT = {"Cache-Control": "private, max-age=604800, immutable", "Vary": "Cookie, Authorization"}
 
 
 @dataclass(frozen=True)
 class Selection:
-    """The bytes that a response must contain, with its status and headers."""
+    """The byte range to send, with the response's status and headers."""
 
     part: range
     status: int
@@ -58,7 +58,7 @@ def preconditions_of(request: Request) -> Preconditions:
 
 
 def select(request: Request, current: Validators, size_bytes: int, headers: Mapping[str, str]) -> Selection | Response:
-    """Return which bytes of a content to send, or the response that is sent in their place: 304, 412 or 416."""
+    """Return the byte range to send, or a 304, 412 or 416 response to send instead."""
     headers = {**headers, "ETag": current.etags[0], "Accept-Ranges": "bytes"}
     if current.modified_s is not None:
         headers["Last-Modified"] = format_date_time(current.modified_s)
@@ -68,7 +68,8 @@ def select(request: Request, current: Validators, size_bytes: int, headers: Mapp
     wanted = requested_range(request.headers.get("range", ""), size_bytes)
     if wanted is None or not conditions.allows_range(current):
         return Selection(range(size_bytes), HTTPStatus.OK, headers)
-    # The request guards its range only by a date that another version has too, so the client could join parts of both.
+    # The range is only guarded by a date that another version shares, so the client could end up mixing parts of both
+    # versions.
     if conditions.may_join_versions(current):
         return _failed()
     if not wanted:
@@ -81,7 +82,7 @@ def select(request: Request, current: Validators, size_bytes: int, headers: Mapp
 
 
 def from_memory(request: Request, content: bytes, headers: Mapping[str, str], tag: str = "") -> Response:
-    """Return a content, or what the request wants of it. `tag`: without quotes; "" to derive it from the content."""
+    """Serve in-memory content or the requested range. `tag` is the unquoted ETag, or "" to hash the content."""
     current = Validators((f'"{tag or hashlib.sha256(content).hexdigest()[:32]}"',))
     chosen = select(request, current, len(content), headers)
     if isinstance(chosen, Response):
@@ -90,20 +91,21 @@ def from_memory(request: Request, content: bytes, headers: Mapping[str, str], ta
 
 
 def is_settled(request: Request) -> Callable[[str], bool]:
-    """Return a function that says whether `from_memory` answers the request by a tag alone."""
+    """Return a function that says whether `from_memory` can answer the request from the ETag alone."""
     return lambda tag: bool(preconditions_of(request).refusal(Validators((f'"{tag}"',)), is_read=True))
 
 
 def generated(request: Request, response: Response) -> Response:
-    """Check the preconditions for a response that is made while it is sent.
+    """Check the preconditions for a response that is generated as it's sent.
 
-    It has no tag, date or ranges. So a client that resumes it gets the whole, or 412 if it insists on a tag.
+    Such a response has no ETag, date or range support. A client that tries to resume it gets the whole body, or 412 if
+    it requires an ETag to match.
     """
     return _refusal(request, preconditions_of(request), Validators(), response.headers) or response
 
 
 def date_s(text: str) -> int | None:
-    """Return an HTTP date as seconds since 1970, or None if it is invalid."""
+    """Parse an HTTP date into a Unix timestamp in seconds. Return None if it's invalid."""
     try:
         date = parsedate_to_datetime(text)
     except (ValueError, OverflowError):

@@ -1,7 +1,7 @@
-"""Set the headers of every response that contains what people uploaded, so that none of it runs in a browser.
+"""Set the headers for responses containing user uploads, so that browsers never execute that content.
 
-An uploaded page or picture may contain scripts. Run under the drive's own address, they could use the session of the
-person who looks at it.
+An uploaded page or image may contain scripts. If they ran on the server's own origin, they could use the session of
+whoever views the file.
 """
 
 from __future__ import annotations
@@ -16,15 +16,16 @@ if TYPE_CHECKING:
 
 _NO_SCRIPT = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'"
 POLICY = f"sandbox; {_NO_SCRIPT}; img-src 'self' data:; media-src 'self'"
-# Safari's viewer is a plug-in, which a sandbox turns off. With its type and `nosniff`, a PDF is never read as a page.
+# Safari's PDF viewer is a plug-in, which a sandbox would disable. The content type and `nosniff` ensure that a PDF is
+# never treated as HTML.
 PDF_POLICY = f"{_NO_SCRIPT}; object-src 'self'; form-action 'none'; base-uri 'none'"
 PDF = "application/pdf"
 TEXT = "text/plain; charset=utf-8"
 
-# An SVG may contain scripts, so it is shown only as a picture within a page.
+# An SVG may contain scripts, so it's only displayed as an image embedded in a page.
 SVG = "image/svg+xml"
 
-# What browsers show without running anything in it. All else is downloaded.
+# The types that browsers display without executing anything. Everything else is downloaded.
 SHOWN = frozenset(
     {
         *("image/png", "image/jpeg", "image/gif", "image/webp", "image/avif"),
@@ -37,10 +38,10 @@ SHOWN_AS_TEXT = ("text/", "application/json", "application/xml", "application/ja
 
 
 def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[str, str]:
-    """Return the headers of a response with an uploaded file.
+    """Return the response headers for an uploaded file.
 
-    `name`: of the file, for the folder of downloads. `kind`: the MIME type that its owner's program reported, which can
-    be anything. `download`: store the file and do not show it.
+    `name` is the filename to save it as. `kind` is the MIME type reported by the owner's client, which could be
+    anything. `download` makes the browser save the file instead of displaying it.
     """
     kind = usual_type(kind)
     if kind.startswith(SHOWN_AS_TEXT):
@@ -58,6 +59,6 @@ def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[
 
 
 def _file_name(name: str) -> str:
-    """Return the parameters with a file's name: in ASCII for old programs, and in full."""
+    """Return the filename parameters: an ASCII fallback for old clients, and the full name."""
     plain = "".join(letter if " " <= letter <= "~" and letter not in '"\\%;' else "_" for letter in name)
     return f"filename=\"{plain}\"; filename*=UTF-8''{quote(name, safe='')}"

@@ -1,10 +1,10 @@
-"""Send photos and videos in formats that every phone shows.
+"""Serve photos and videos in formats that any phone can display.
 
-    /jpegs/{file_id}?version=N            a HEIC photo as JPEG, which is converted on request
-    /videos/{file_id}?version=N           the small copy of a video, which was transcoded in the background
-    /videos/{file_id}?version=N&state=1   the state of that copy as JSON; with &play=1, it also asks for one
+    /jpegs/{file_id}?version=N            a HEIC photo, converted to JPEG on demand
+    /videos/{file_id}?version=N           a small copy of a video, transcoded in the background
+    /videos/{file_id}?version=N&state=1   the state of that copy as JSON; add &play=1 to request the copy
 
-Public links use the same answers. Each begins with the opened original, so it has passed the checks of a download.
+Public links use the same handlers. Each handler takes the opened original, so the download checks have already passed.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ ETAG_DIGITS = 32
 
 
 class Conversions:
-    """Answers requests for converted files. None of them contains the position where it was taken."""
+    """Handles requests for converted files. Converted files never contain location data."""
 
     def __init__(self, calls: HttpCalls, downloads: Downloads, videos: VideoCopies, jpegs: Jpegs) -> None:
         self._calls = calls
@@ -61,7 +61,7 @@ class Conversions:
         return await FileDownload(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
 
     async def jpeg(self, request: Request, original: Opened) -> Response:
-        """Return a HEIC photo as JPEG, or the range of it that the request asks for. Raises: as `Jpegs.of`."""
+        """Return a HEIC photo as a JPEG, or the requested range of it. Raises: the same as `Jpegs.of`."""
         jpeg = await self.jpegs.of(original.file)
         stem = original.file.name.rpartition(".")[0]
         headers = {**content_headers(f"{stem}.jpg", MIME_TYPE, download=True), **conditional.CHECKED}
@@ -75,14 +75,14 @@ class Conversions:
             for offset in range(chosen.part.start, end, SLOW_PIECE_BYTES):
                 length = min(SLOW_PIECE_BYTES, end - offset)
                 piece = await asyncio.to_thread(jpeg.spool.read_at, offset, length)
-                # The bytes count against the traffic limit that applies to the original, such as that of a public link.
+                # These bytes count against the same traffic limit as the original, such as a public link's limit.
                 self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
                 await self._downloads.pass_on(write, piece, write.delivered_bytes)
 
         return StreamedResponse(write_body, {**chosen.headers, "Content-Length": str(len(chosen.part))}, chosen.status)
 
     def _route(self, path: str, answer: Callable[[Request, Opened], Awaitable[Response]]) -> Route:
-        """Return a route that opens the original for the signed-in person, and lets `answer` convert it."""
+        """Return a route that opens the original as the signed-in user and passes it to `answer` to convert."""
 
         async def endpoint(request: Request) -> Response:
             caller = await self._calls.caller_of(request)

@@ -1,4 +1,4 @@
-"""Keep the device token of a browser in a cookie."""
+"""Store a browser's device token in a cookie."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 class DeviceCookie:
-    """The cookie of one cluster. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
+    """The device cookie for one cluster.
+
+    `secure` says whether browsers connect over HTTPS, and `port` is the [web] port.
+    """
 
     def __init__(self, key: DeviceKey, *, secure: bool, port: int) -> None:
         self._key = key
@@ -34,11 +37,11 @@ class DeviceCookie:
         return "__Host-cloudgrpc-device" if self._is_secure else f"cloudgrpc-device-{self._port}"
 
     def identify(self, request: HTTPConnection, visitor: Visitor) -> Visitor:
-        """Return the visitor with its device, if the request has the cookie."""
+        """Return the visitor, with their device filled in if the request has the cookie."""
         return self._key.identify(visitor, request.cookies.get(self._name, ""))
 
     def first_header(self, request: HTTPConnection) -> str:
-        """Return the Set-Cookie header for a browser without the cookie, otherwise "". It ends with the browser."""
+        """Return a Set-Cookie header that lasts until the browser closes, or "" if it already has the cookie."""
         if self.identify(request, Visitor()).device:
             return ""
         response = Response()

@@ -1,6 +1,6 @@
-"""Send files: GET /files/{file_id}/{name}, whole or in parts, so that browsers resume downloads and seek in videos.
+"""Serve GET /files/{file_id}/{name}, with range support so that browsers can resume downloads and seek in videos.
 
-The name in the address is for people only.
+The name in the URL is only there for people to read.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class _EntryId(StringConvertor):
-    """The ID of a file. Other addresses below /files belong to the page, such as /files/Photos/2026."""
+    """Matches a file ID. Other URLs under /files, such as /files/Photos/2026, belong to the web app."""
 
     regex = "[0-9a-f]{32}"
 
@@ -51,20 +51,20 @@ class FileDownload:
         return await self.content(request, caller, request.path_params["file_id"], version)
 
     async def content(self, request: Request, person: Person, file_id: str, version: int = 0) -> Response:
-        """Return a file, or the part of it that the request asks for. Raises: Missing."""
+        """Return a file, or the requested range of it. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, version)
         file = opened.file
         response = await self.answer(
             request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6
         )
-        # Browsers may cache a numbered version of a media file. Other files, which an editor may open, are checked each
-        # time: after a restore from a backup, a version's number may stand for other bytes.
+        # Browsers may cache a specific version of a media file. Other files, which may be opened in an editor, are
+        # always revalidated: after a restore from backup, a version number may refer to different content.
         if version and file.media and response.status_code < HTTPStatus.BAD_REQUEST:
             response.headers.update(conditional.KEPT)
         return response
 
     async def unchanged_content(self, request: Request, person: Person, file_id: str, *, since_at: int) -> Response:
-        """Do as `content`, unless the file has got another content since a moment. Raises: Missing."""
+        """Return a file like `content` does, unless it was modified after `since_at`. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, 0)
         file = opened.file
         if file.modified_at > since_at:
@@ -72,7 +72,7 @@ class FileDownload:
         return await self.answer(request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6)
 
     async def answer(self, request: Request, opened: Opened, etags: tuple[str, ...], modified_s: int) -> Response:
-        """Return an opened file as `content` does, with these entity tags and this time of change."""
+        """Return an opened file like `content` does, with the given ETags and modification time."""
         file = opened.file
         headers = content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download"))
         has_dates = conditional.preconditions_of(request).has_dates
@@ -84,7 +84,7 @@ class FileDownload:
         return await self._send(request, part, chosen.headers, chosen.status)
 
     async def _send(self, request: Request, opened: Opened, headers: dict[str, str], status: int) -> Response:
-        """Return the response with the opened range: from memory for a small file, and streamed for any other."""
+        """Return a response for the opened range: from memory for a small file, otherwise streamed."""
         content = await self._downloads.small(opened) if request.method != "HEAD" else None
         if content is not None:
             return Response(content, status, headers)

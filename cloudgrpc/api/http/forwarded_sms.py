@@ -1,7 +1,7 @@
-"""Receive the SMS that an app on the operator's phone forwards.
+"""Receive SMS messages forwarded by an app on the admin's phone.
 
-The request is the default one of bogkonstantin/android_income_sms_gateway_webhook: a POST of JSON, which may be
-chunked. That app repeats a request up to ten times unless its status is 2xx, so an SMS that is dropped gets 200, too.
+Requests use the default format of bogkonstantin/android_income_sms_gateway_webhook: a JSON POST, which may be chunked.
+The app retries up to ten times unless it gets a 2xx status, so we return 200 even for an SMS that we discard.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 MAX_BYTES = 16 << 10
 PATIENCE_S = 30.0
 
-# The app says "undetected" on many phones, which counts as the first card.
+# On many phones the app reports "undetected", which is treated as the first SIM.
 FURTHER_SIMS = ("sim2", "sim3")
 
 
@@ -50,7 +50,7 @@ def routes(calls: HttpCalls, incoming: Incoming) -> list[Route]:
         await incoming.deliver(key, envelope, sms.text)
         return PlainTextResponse("ok\n")
 
-    # A delivery can complete a payment as a claim can, so a read-only drive refuses both.
+    # Like a claim, a forwarded SMS can complete a payment, so a read-only server rejects both.
     return [calls.route(PATH + "{key}", receive, "PaymentService/ClaimPayment", ["POST"])]
 
 
@@ -58,5 +58,5 @@ def _parsed(body: bytes) -> ForwardedSms:
     try:
         return msgspec.json.decode(body, type=ForwardedSms, strict=False)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        # The cause is left out, because it could quote a private text.
+        # Don't chain the original error, because it could quote a private message.
         raise InvalidField(field="body", reason='must be JSON with the string fields "from" and "text"') from None

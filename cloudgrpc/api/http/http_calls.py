@@ -1,6 +1,6 @@
-"""Run HTTP requests as calls: who makes them, the rules that hold for gRPC, and errors as JSON.
+"""Run HTTP requests like RPCs: identify the caller, apply the same rules as gRPC, and return errors as JSON.
 
-Every route on the port of [web] that reads or changes something runs through `HttpCalls.run`.
+Every route on the [web] port that reads or changes anything goes through `HttpCalls.run`.
 """
 
 from __future__ import annotations
@@ -56,20 +56,21 @@ HTTP_STATUS = {
     Status.UNAVAILABLE: 503,
     Status.DEADLINE_EXCEEDED: 504,
 }
-# Errors for which HTTP has a better status than for the others of their kind.
+# Errors that have a more specific HTTP status than the rest of their category.
 OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, LinkFull: 413, LinkUsedUp: 410}
 
-# What most browsers report besides their name and system. Only the first letters of it all are kept.
+# Boilerplate in most browsers' User-Agent, besides the name and OS. It's removed because only the start of the header
+# is kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
 HEADER_LETTERS = 500
 
-# Very many tiny pieces are limited, because each piece of a body costs the event loop as much as many kilobytes do.
+# The number of tiny body pieces is limited, because each piece costs the event loop as much as many kilobytes of data.
 TINY_PIECES = 1000
 TINY_BYTES = 256
 
 
 class HttpCalls:
-    """What the routes share. `behind_proxy`: as in [gateway]."""
+    """Request handling shared by all routes. `behind_proxy` is the [gateway] setting of the same name."""
 
     def __init__(
         self, calls: Calls, accounts: Accounts, cookie: SessionCookie, devices: DeviceCookie, *, behind_proxy: bool
@@ -81,21 +82,21 @@ class HttpCalls:
         self._behind_proxy = behind_proxy
 
     async def caller_of(self, request: Request) -> Caller:
-        """Return who is signed in, if the account is open.
+        """Return the signed-in user, whose account must be open.
 
         Raises: SessionEnded, AccountDisabled, AccountClosed, TooManyCalls.
         """
         return await self._accounts.caller(self.cookie.token_in(request))
 
     async def check_session(self, request: Request) -> None:
-        """Check that somebody is signed in, even to a closed account. Raises: as `caller_of`."""
+        """Check that someone is signed in, even to a closed account. Raises: the same as `caller_of`."""
         await self._accounts.owner(self.cookie.token_in(request))
 
     def route(self, path: str, endpoint: Endpoint, method: str, verbs: Sequence[str] = ("GET",)) -> Route:
-        """Return a route whose endpoint runs as a call of an RPC, and may raise every CloudError.
+        """Return a route whose endpoint runs like an RPC and may raise any CloudError.
 
-        `method`: the RPC that does the same by gRPC, such as FileService/DownloadFile. It decides about read-only mode
-        and is the name in metrics. The call lasts until the response has been sent.
+        `method` is the equivalent gRPC method, such as FileService/DownloadFile. It determines whether the route is
+        allowed in read-only mode, and labels the route in metrics. The call lasts until the response has been sent.
         """
         return Route(path, _Call(self, endpoint, method), methods=list(verbs))
 
@@ -107,7 +108,7 @@ class HttpCalls:
         send: Send,
         report: Callable[[CloudError], Response] | None = None,
     ) -> None:
-        """Run an endpoint as a call, and send its response or its error. `report` writes that otherwise than JSON."""
+        """Run an endpoint like an RPC and send its response or error. `report` overrides the JSON error format."""
         has_begun = False
 
         async def watched(message: Message) -> None:
@@ -123,28 +124,29 @@ class HttpCalls:
             await self._calls.run(f"{PREFIX}{method}", self.visitor(request), respond)
         except CloudError as error:
             if has_begun:
-                # The server then cuts the connection, so that the client notices the failure.
+                # Re-raising makes the server drop the connection, so the client notices the failure.
                 raise
             await (report or error_response)(error)(request.scope, request.receive, send)
 
     async def admit(self, request: Request, method: str) -> None:
-        """Check that the sender may call this RPC now. Raises: as `Calls.admit`."""
+        """Check that the sender may call this RPC now. Raises: the same as `Calls.admit`."""
         await self._calls.admit(f"{PREFIX}{method}", self.visitor(request))
 
     def visitor(self, request: Request) -> Visitor:
-        """Return who sends the request.
+        """Identify the sender of a request.
 
-        A connection proves nothing here, unlike with gRPC: a proxy sends the requests of many people over one.
+        Unlike with gRPC, the connection doesn't identify anyone, because a proxy sends many people's requests over the
+        same connection.
         """
         host, _ = request.scope.get("client") or ("", 0)
-        # A proxy may add a header line of its own.
+        # A proxy may add its own header line instead of extending the existing one.
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         agent = request.headers.get("user-agent", "")
         visitor = _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
         return self.devices.identify(request, visitor)
 
 
-# The cache helps, because a client sends the same headers with every request.
+# Cached because a client sends the same headers with every request.
 @lru_cache(1024)
 def _visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> Visitor:
     visitor = visitor_of(f"ipv4:{host}:0", forwarded, COMPATIBLE.sub("", agent), behind_proxy=behind_proxy)
@@ -152,7 +154,7 @@ def _visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> Vi
 
 
 class _Call:
-    """An ASGI app that runs one endpoint as a call. Starlette treats objects as apps, and functions as endpoints."""
+    """An ASGI app that runs one endpoint like an RPC. Starlette treats objects as apps and functions as endpoints."""
 
     def __init__(self, calls: HttpCalls, endpoint: Endpoint, method: str) -> None:
         self._calls = calls
@@ -164,7 +166,7 @@ class _Call:
 
 
 def error_response(error: CloudError) -> Response:
-    """Return an error as JSON. `facts` lets the page write the message in the person's language."""
+    """Return an error as JSON. `facts` lets the web app show the message in the user's language."""
     answer = {
         "code": error.status.lower(),
         "message": str(error),
@@ -176,13 +178,13 @@ def error_response(error: CloudError) -> Response:
     if isinstance(error, TooMany | Overloaded):
         headers["Retry-After"] = str(error.facts.get("seconds", 1))
     if isinstance(error, BodyTooLarge | PeerSilent):
-        # The connection cannot be reused, because the rest of the body is not read.
+        # The connection can't be reused, because the rest of the body won't be read.
         headers["Connection"] = "close"
     return JSONResponse(answer, OWN_STATUS.get(type(error), HTTP_STATUS[error.status]), headers)
 
 
 async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
-    """Return the body of a request. Raises: BodyTooLarge, InvalidField, PeerSilent."""
+    """Read the request body. Raises: BodyTooLarge, InvalidField, PeerSilent."""
     limit = f"{max_bytes >> 10} KiB"
     length = request.headers.get("content-length", "")
     if length.isdigit() and int(length) > max_bytes:

@@ -1,7 +1,7 @@
-"""Offer the unary RPCs of people's services as JSON: POST /api/FileService/ListFiles.
+"""Expose the unary RPCs of the user-facing services as JSON, such as POST /api/FileService/ListFiles.
 
-Requests and responses are the messages of the proto in protobuf's own JSON mapping. The session token travels only in
-the cookie, so page scripts never see it.
+Requests and responses are the proto messages in protobuf's standard JSON mapping. The session token is only sent in the
+cookie, so scripts in the web app never see it.
 """
 
 from __future__ import annotations
@@ -39,22 +39,22 @@ M = TypeVar("M", bound="Message")
 
 MAX_BYTES = 1 << 20
 
-# A larger body is read only after its sender was checked.
+# Larger bodies are only read after the sender has been authenticated.
 UNCHECKED_BYTES = 16 << 10
 
-# Counting commas and brackets bounds the number of elements before parsing. The limit is high, because texts contain
-# them, too.
+# Counting commas and brackets gives an upper bound on the number of elements before parsing. The limit is high because
+# strings can contain these characters too.
 MAX_SEPARATORS = 50_000
 
-# The body must arrive within this time.
+# The timeout for receiving the request body.
 PATIENCE_S = 30.0
 
-# Messages may be nested this deeply.
+# The maximum nesting depth of a message.
 DEPTH = 20
 
 REASON_LETTERS = 300
 
-# An answer that is larger than this as protobuf is converted to JSON in a thread.
+# Responses whose protobuf size exceeds this are converted to JSON in a thread.
 LARGE_BYTES = 32 << 10
 
 LOGOUT = "AuthService/Logout"
@@ -62,12 +62,12 @@ TOKEN = "session_token"  # noqa: S105 - the name of a field, not a token
 
 
 def routes(calls: HttpCalls, rpcs: Iterable[GuardedRpc]) -> list[Route]:
-    """Return the one route that serves all unary RPCs."""
+    """Return the single route that serves all unary RPCs."""
     return [Route("/api/{name:path}", _JsonCalls(calls, rpcs), methods=["GET", "POST"])]
 
 
 class _JsonCalls:
-    """An ASGI app that looks an RPC up by its name. With a route for each, Starlette would try them one by one."""
+    """An ASGI app that looks up RPCs by name. With one route per RPC, Starlette would try each in turn."""
 
     def __init__(self, calls: HttpCalls, rpcs: Iterable[GuardedRpc]) -> None:
         unary = (rpc for rpc in rpcs if not rpc.method.client_streaming and not rpc.method.server_streaming)
@@ -84,7 +84,7 @@ class _JsonCalls:
 
 
 class JsonCall:
-    """One RPC. `answer(request)` also serves gRPC."""
+    """Serves one RPC as JSON. `answer(request)` is the same handler that serves gRPC."""
 
     def __init__(self, calls: HttpCalls, method: MethodDescriptor, answer: Callable[..., Awaitable[Any]]) -> None:
         self._calls = calls
@@ -94,9 +94,10 @@ class JsonCall:
         self._takes_session_token = TOKEN in method.input_type.fields_by_name
 
     async def respond(self, request: Request) -> Response:
-        """Run the RPC with the JSON in the body and the session token from the cookie.
+        """Run the RPC with the JSON request body and the session token from the cookie.
 
-        A session token in the answer is moved into the cookie, so that no script of the page sees it.
+        If the response contains a session token, it's moved into the cookie so that scripts in the web app can't see
+        it.
         """
         message = await message_in(request, self._request, await self._max_bytes(request))
         if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
@@ -119,7 +120,7 @@ class JsonCall:
         return response
 
     async def _max_bytes(self, request: Request) -> int:
-        """Return how large a body may be, after checking the session if it may be large. Raises: SessionEnded."""
+        """Return the body size limit, checking the session first if the body may be large. Raises: SessionEnded."""
         length = length_of(request)
         if length is None:
             is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.token_in(request))
@@ -142,7 +143,7 @@ class JsonCall:
 
 
 async def message_in(request: Request, message_type: type[M], max_bytes: int = UNCHECKED_BYTES) -> M:
-    """Return the request's message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
+    """Parse the JSON request body into a message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
     body = await body_of(request, max_bytes, PATIENCE_S)
     kind = request.headers.get("content-type", "").partition(";")[0].strip().lower()
     if kind != "application/json":
@@ -162,7 +163,7 @@ async def message_in(request: Request, message_type: type[M], max_bytes: int = U
 
 
 def _check_elements(fields: dict[str, Any]) -> None:
-    """Count the elements before protobuf converts them, which costs a hundred times as much. Raises: InvalidField."""
+    """Check the element count before protobuf's conversion, which is 100 times slower. Raises: InvalidField."""
     elements = list(fields.values())
     for element in elements:
         if len(elements) > message_limits.MAX_ELEMENTS:
@@ -172,11 +173,12 @@ def _check_elements(fields: dict[str, Any]) -> None:
 
 
 async def response_to(answer: Message) -> Response:
-    # A large answer would block the event loop, because a list of 1,000 files takes 20 ms.
+    # Encoding a large response would block the event loop: a list of 1,000 files takes 20 ms.
     is_large = answer.ByteSize() > LARGE_BYTES
     content = await asyncio.to_thread(_encoded, answer) if is_large else _encoded(answer)
     response = Response(content, media_type="application/json", headers={"Cache-Control": "no-store"})
-    # A link's address is a secret, and other people choose the names beside it. No other long answer holds one.
+    # Don't compress responses with links: a link's URL is a secret, and other people choose the names next to it. No
+    # other long response contains a secret.
     has_links = any(field.message_type is pb.LinkInfo.DESCRIPTOR for field in answer.DESCRIPTOR.fields)
     return response if has_links else Compressed(response)
 

@@ -1,4 +1,4 @@
-"""Export the metrics of a gateway or node to Prometheus: its counters, and figures that are read at each scrape."""
+"""Export a gateway's or node's metrics to Prometheus: live counters, and values read on each scrape."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# This is half of Prometheus' default timeout for a scrape.
+# Half of Prometheus' default scrape timeout.
 PATIENCE_S = 5.0
 
 NODE_STATES = ("online", "offline", "read-only", "draining", "drained")
 
 
 class _Figures(Collector):
-    """Collect the live counters, and the metrics that the last `refresh` has read."""
+    """Collects the live counters, and the metrics read by the last `refresh`."""
 
     def __init__(self, meters: Meters) -> None:
         self.registry = CollectorRegistry()
@@ -48,7 +48,7 @@ class _Figures(Collector):
         self.registry.register(self)
 
     def describe(self) -> Iterable[Metric]:
-        """Return nothing, so that no registry calls `collect` only to learn the names."""
+        """Return nothing, so that registries don't call `collect` just to discover the metric names."""
         return []
 
     def collect(self) -> Iterable[Metric]:
@@ -58,9 +58,9 @@ class _Figures(Collector):
 
 
 class GatewayFigures(_Figures):
-    """The metrics of a gateway.
+    """A gateway's metrics.
 
-    Every gateway of a database reports the same figures about the cluster. Queries must take their maximum, not their
+    All gateways that share a database report the same cluster-wide values, so queries must take the maximum, not the
     sum.
     """
 
@@ -79,7 +79,7 @@ class GatewayFigures(_Figures):
             status = await self._reading.ask()
         except (CloudError, TimeoutError) as error:
             log.warning("couldn't collect database metrics: %s", str(error) or "timed out")
-            # A timeout may only mean that the first count of a large database still runs.
+            # A timeout may just mean that the first count of a large database is still running.
             is_up = isinstance(error, TimeoutError) and (await self.look()).can_answer
             from_database = []
         else:
@@ -92,7 +92,7 @@ class GatewayFigures(_Figures):
 
 
 class NodeFigures(_Figures):
-    """The metrics of a node. `look` returns whether it can do its work."""
+    """A node's metrics. `look` returns the node's readiness."""
 
     def __init__(self, meters: Meters, store: NodeStore, look: Callable[[], Awaitable[Ready]]) -> None:
         super().__init__(meters)
@@ -233,7 +233,7 @@ def _of_nodes(nodes: list[NodeView]) -> Iterator[Metric]:
 
 
 def _scrub_age_s(node: NodeView) -> float | None:
-    """Return the seconds since the last complete scrub, or None if there was none."""
+    """Return the seconds since the last complete scrub, or None if there hasn't been one."""
     scrubbed_at = node.record.row.scrubbed_at
     return None if scrubbed_at is None else max(0.0, clock.wall_s() - scrubbed_at / 1e6)
 
@@ -284,7 +284,7 @@ def _single(name: str, help_text: str, value: float) -> Metric:
 
 
 def _gauge(name: str, help_text: str, values: Mapping[str, float], label: str) -> Metric:
-    """Return a gauge with a value for each value of its label."""
+    """Return a gauge with one sample per label value."""
     gauge = GaugeMetricFamily(f"cloudgrpc_{name}", help_text, labels=[label])
     for label_value, value in values.items():
         gauge.add_metric([label_value], float(value))

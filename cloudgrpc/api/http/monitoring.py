@@ -26,11 +26,11 @@ class Observed(Protocol):
     registry: CollectorRegistry
 
     async def refresh(self) -> None:
-        """Update the figures in the registry. Never fails."""
+        """Update the metrics in the registry. Never fails."""
 
     @property
     def look(self) -> Callable[[], Awaitable[Ready]]:
-        """Return the function that reports whether the process can do its work."""
+        """The function that reports whether the process is ready."""
 
 
 def build_app(observed: Observed) -> Starlette:

@@ -1,4 +1,4 @@
-"""Tell by which of the drive's addresses a request came, such as the home address or the name of a tunnel."""
+"""Track which of the server's URLs a request came through, such as the home address or a tunnel's hostname."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ if TYPE_CHECKING:
 
     from starlette.types import ASGIApp, Receive, Scope, Send
 
-# This is the entry of [web] other_urls that the running request names. For any other host it is "".
+# The [web] other_urls entry that matches the current request's host, or "" if none does.
 OTHER_URL: ContextVar[str] = ContextVar("other_url", default="")
 
 
 def is_secure(*, at_public_url: bool) -> bool:
-    """Return whether the browser of the running request uses HTTPS. `at_public_url`: the answer for the main address.
+    """Return whether the current request's browser uses HTTPS. `at_public_url` is the value for the main URL.
 
-    Only the settings decide this. No header can take the protection from an address that begins with https.
+    This depends only on the settings. No header can downgrade a URL that starts with https.
     """
     other_url = OTHER_URL.get()
     return other_url.startswith("https:") if other_url else at_public_url
 
 
 class OtherUrls:
-    """An ASGI middleware that sets `OTHER_URL` by the Host header."""
+    """ASGI middleware that sets `OTHER_URL` from the Host header."""
 
     def __init__(self, app: ASGIApp, other_urls: Sequence[str]) -> None:
         self._app = app
@@ -43,5 +43,5 @@ class OtherUrls:
 
 
 def _host(netloc: str) -> str:
-    """Return a host as browsers send it: in lower case, and without a default port."""
+    """Normalise a host the way browsers send it: in lower case, without a default port."""
     return netloc.lower().removesuffix(":80").removesuffix(":443")

@@ -1,4 +1,4 @@
-"""Write into the page's HTML what depends on the languages, so that its script need not ask for them first."""
+"""Embed language information in the web app's HTML, so that its script doesn't have to request it first."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 
 def with_languages(page: str, request: Request, parts: Sequence[str], address_of: Callable[[str], str]) -> str:
-    """List the languages in a page, and let the browser fetch its own language together with the script.
+    """Add the language list to a page, and preload the browser's language alongside the script.
 
-    `parts` are the parts of a language that this page loads, beginning with the one that it needs at once.
+    `parts` are the translation bundles that this page loads, starting with the one it needs immediately.
     """
     expected = of_browser(request)
 
@@ -36,7 +36,7 @@ def with_languages(page: str, request: Request, parts: Sequence[str], address_of
 
 
 def _for_old_browsers(code: str) -> str:
-    """Return what a browser shows if it cannot run the page."""
+    """Return the HTML shown by browsers that can't run the web app."""
     locale = Locale(code)
     too_old = locale.tr(
         "If this page doesn't load, your browser is out of date or in data-saving mode. Open the page in a recent "

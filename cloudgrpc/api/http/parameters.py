@@ -1,4 +1,4 @@
-"""Read the parameters in the query of a request."""
+"""Parse a request's query parameters."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ MAX_NUMBER = (1 << 31) - 1
 
 
 def number(request: Request, name: str) -> int | None:
-    """Return a parameter that is a number of 0 or more, or None without it. Raises: InvalidField."""
+    """Return a non-negative integer parameter, or None if it's missing. Raises: InvalidField."""
     text = request.query_params.get(name, "")
     return to_number(text, name) if text else None
 
 
 def to_number(text: str, name: str) -> int:
-    """Return the number. `name`: of the parameter, for the error. Raises: InvalidField."""
+    """Parse a non-negative integer. `name` is the parameter name for the error. Raises: InvalidField."""
     if not (text.isascii() and text.isdigit() and len(text) <= len(str(MAX_NUMBER)) and int(text) <= MAX_NUMBER):
         raise InvalidField(field=name, reason=f"must be a number from 0 to {MAX_NUMBER}")
     return int(text)
@@ -35,7 +35,7 @@ def is_set(request: Request, name: str) -> bool:
 
 
 def attributes(values: Mapping[str, str]) -> pb.FileAttributes:
-    """Return the parameters `modified_ns`, `mode` and `link_target` of an upload. Raises: InvalidField."""
+    """Parse an upload's `modified_ns`, `mode` and `link_target` parameters. Raises: InvalidField."""
     time = values.get("modified_ns", "")
     mode = values.get("mode", "")
     if time and not (re.fullmatch("-?[0-9]{1,19}", time) and int(time) in TIME_RANGE_NS):

@@ -1,4 +1,4 @@
-"""Send /thumbnails/{file_id}?version=N and /previews/{file_id}?version=N, and receive thumbnails by PUT."""
+"""Serve /thumbnails/{file_id}?version=N and /previews/{file_id}?version=N, and accept thumbnails by PUT."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.core.photos.media import Size
 
-# The picture must arrive within this time.
+# The timeout for receiving a thumbnail.
 PATIENCE_S = 30.0
 
 

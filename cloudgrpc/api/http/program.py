@@ -1,6 +1,6 @@
-"""Serve the program's release over HTTP, so that a machine can become a node, or upgrade, without any other source.
+"""Serve the CloudGrpc release over HTTP, so that a machine can become a node or upgrade without any other source.
 
-The routes need no sign-in, because a new machine has no credentials yet, and the program is no secret.
+These routes don't require sign-in, because a new machine has no credentials yet and the software isn't secret.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
 
 
 def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:
-    """Return the route for the install script, and for the release's files, which `files` lists."""
+    """Return the route that serves the install script and the release files listed by `files`."""
 
     async def program(request: Request) -> Response:
         name = request.path_params["name"]
         offer = await upgrades.offer()
         if name == SCRIPT and offer.script:
-            # The script keeps its name in every release, so no cache may keep it.
+            # The script has the same name in every release, so it must not be cached.
             return PlainTextResponse(offer.script, headers={"Cache-Control": "no-store"})
-        # The requested name is only compared, and never joined to a path, so it cannot reach any other file.
+        # The requested name is only compared, never joined to a path, so it can't reach any other file.
         for path in files():
             if path.name == name:
                 return FileResponse(path)

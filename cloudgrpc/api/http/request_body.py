@@ -1,4 +1,4 @@
-"""Read the content of a file from the body of a request, as the uploads take it."""
+"""Read a file's content from an HTTP request body, through the interface that the upload code expects."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ NOTHING = memoryview(b"")
 
 
 class RequestBody:
-    """A body of at most `max_bytes`, or of any length if that is None."""
+    """A request body limited to `max_bytes`, or unlimited if `max_bytes` is None."""
 
     def __init__(self, request: Request, max_bytes: int | None = None) -> None:
         self._receive = request.receive
@@ -25,14 +25,15 @@ class RequestBody:
 
     @property
     def silence_s(self) -> float:
-        """Return how long the client has sent nothing although its next bytes are awaited."""
+        """How long the current read has been waiting for data from the client, or 0 if no read is waiting."""
         return 0.0 if self._waits_since is None else clock.monotonic() - self._waits_since
 
     async def read(self) -> memoryview:
-        """Return the next bytes, or none at the end.
+        """Return the next piece of the body, or an empty buffer at the end.
 
-        A connection that breaks looks like the end, too. So the caller must know how much has to come.
-        Raises: InvalidField if the body is too long, before its last allowed byte is returned.
+        A dropped connection also looks like the end, so the caller must know how many bytes to expect.
+
+        Raises: InvalidField if the body is too long. The error is raised before the last allowed byte is returned.
         """
         while self._has_more:
             data = await self._next()
@@ -47,7 +48,10 @@ class RequestBody:
         return NOTHING
 
     async def read_unbroken(self) -> memoryview:
-        """Read a body whose length may be unknown. Raises: InvalidField if the connection breaks."""
+        """Return the next piece of a body whose length may be unknown.
+
+        Raises: InvalidField if the connection drops.
+        """
         data = await self.read()
         if self._is_broken:
             raise InvalidField(field="body", reason="is incomplete")
@@ -65,6 +69,6 @@ class RequestBody:
 
 
 def length_of(request: Request) -> int | None:
-    """Return the length of the body, or None if the client did not announce it."""
+    """Return the request's Content-Length, or None if the client didn't send a valid one."""
     text = request.headers.get("content-length", "")
     return int(text) if text.isascii() and text.isdigit() else None

@@ -1,4 +1,4 @@
-"""Tell finders of a weakness where to report it, in the file that RFC 9116 defines."""
+"""Serve security.txt (RFC 9116), which tells security researchers where to report vulnerabilities."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 PATH = "/.well-known/security.txt"
 
-# A reader's copy is valid for this long. The RFC advises less than a year.
+# How long a downloaded copy stays valid. The RFC recommends less than a year.
 VALID_FOR = timedelta(days=30)
 
 
 def routes(contact: str) -> list[Route]:
-    """Return the route of the file. `contact` is as in [web]; without one, the route answers 404."""
+    """Return the security.txt route. `contact` comes from [web]; if it's empty, the route returns 404."""
     uri = contact if contact.startswith("https://") else f"mailto:{quote(contact, safe='@+')}"
 
     async def security_txt(_request: Request) -> PlainTextResponse:

@@ -1,4 +1,4 @@
-"""Keep the session of a browser in a cookie that scripts cannot read."""
+"""Store a browser's session token in an HttpOnly cookie."""
 
 from __future__ import annotations
 
@@ -11,15 +11,18 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-# The value begins like this if the cookie outlives the browser. No session token contains a dot.
+# Marks a persistent cookie, which survives closing the browser. Session tokens never contain a dot.
 STAYS = "stay."
 
-# Browsers keep no cookie for longer than this. The server decides when the session itself ends.
+# The longest cookie lifetime that browsers allow. The server decides when the session itself expires.
 LONGEST_S = 400 * 86400
 
 
 class SessionCookie:
-    """The cookie of one gateway. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
+    """A gateway's session cookie.
+
+    `secure` is True if browsers reach the gateway over HTTPS. `port` is the port set in [web].
+    """
 
     def __init__(self, *, secure: bool, port: int) -> None:
         self._is_public_url_secure = secure
@@ -31,20 +34,20 @@ class SessionCookie:
 
     @property
     def name(self) -> str:
-        # Cookies are shared between the ports of a host, and a machine may run several clusters.
+        # All ports on a host share the same cookies, and one machine may run several clusters.
         return "__Host-cloudgrpc" if self.is_secure else f"cloudgrpc-{self._port}"
 
     def token_in(self, request: Request) -> str:
-        """Return the session token, or "" if there is none. An access key does not open the page."""
+        """Return the session token, or "" if there is none. Access keys can't be used for the web app."""
         token = request.cookies.get(self.name, "").removeprefix(STAYS)
         return "" if is_access_key(token) else token
 
     def set(self, response: Response, token: str, *, stays: bool) -> None:
-        """Store a session. `stays`: also after the browser was closed."""
+        """Set the session cookie. If `stays` is True, the cookie survives closing the browser."""
         self._set(response, f"{STAYS}{token}" if stays else token, LONGEST_S if stays else None)
 
     def prolong(self, request: Request, response: Response) -> None:
-        """Let a cookie that stays count its days from now."""
+        """Reset the expiry date of a persistent cookie."""
         value = request.cookies.get(self.name, "")
         if value.startswith(STAYS):
             self._set(response, value, LONGEST_S)

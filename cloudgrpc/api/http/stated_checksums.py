@@ -1,4 +1,4 @@
-"""Read the checksums that a request states for its body: OC-Checksum and Content-MD5."""
+"""Parse the checksums that a client declares for a request body in OC-Checksum and Content-MD5."""
 
 from __future__ import annotations
 
@@ -14,12 +14,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.transfers.checksums import Stated
 
-# ownCloud's clients send one of the last two with each upload, and ask for its checksums afterwards.
+# ownCloud clients send one of the last two headers with every upload, and request the file's checksums afterwards.
 HEADERS = frozenset({b"content-md5", b"oc-checksum", b"x-oc-mtime"})
 
 
 def stated_checksums(request: Request) -> Stated | None:
-    """Return the stated checksums, or None if the client shows no interest in any. Raises: InvalidField."""
+    """Return the declared checksums, or None if no header suggests that the client uses checksums.
+
+    Raises: InvalidField.
+    """
     if HEADERS.isdisjoint(name for name, _ in request.scope["headers"]):
         return None
     listed = " ".join(request.headers.getlist("oc-checksum")).replace(",", " ").split()
@@ -28,12 +31,12 @@ def stated_checksums(request: Request) -> Stated | None:
 
 
 def _from_owncloud(text: str) -> tuple[str, str] | None:
-    """Read ALGORITHM:HEX. Return None for an unknown algorithm, which ownCloud ignores too."""
+    """Parse ALGORITHM:HEX. Return None for an unknown algorithm, since ownCloud ignores those too."""
     name, colon, value = text.upper().partition(":")
     if colon and name not in HEX_DIGITS:
         return None
     if name == "ADLER32":
-        # Clients leave out leading zeros.
+        # Clients omit leading zeros.
         value = value.zfill(HEX_DIGITS[name])
     if not colon or not re.fullmatch(f"[0-9A-F]{{{HEX_DIGITS[name]}}}", value):
         raise InvalidField(

@@ -1,4 +1,4 @@
-"""Send a response while its body is being read or made."""
+"""Stream a response while its body is still being read or generated."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Write:
-    """Sends a piece of a body. `delivered_bytes` grows while the client receives, also within one piece."""
+    """A callable that sends a piece of a response body.
+
+    `delivered_bytes` increases as the client receives data, even partway through a piece.
+    """
 
     send: Callable[[Buffer], Awaitable[None]]
     delivered_bytes: Callable[[], int]
@@ -27,20 +30,20 @@ class Write:
 
 
 class StreamedResponse(Response):
-    """A response whose body `write_body(write)` sends. `write` returns when the client can take more.
+    """A response whose body is sent by `write_body(write)`. `write` returns when the client is ready for more.
 
-    If `write_body` raises an error, the connection is cut: see `servers.http_connection`.
+    If `write_body` raises an exception, the connection is aborted; see `servers.http_connection`.
     """
 
     def __init__(
         self, write_body: Callable[[Write], Awaitable[None]], headers: Mapping[str, str], status_code: int = 200
     ) -> None:
-        # Without Response's own constructor, which would add a Content-Length of 0.
+        # Skip Response.__init__, which would add a Content-Length of 0.
         self.status_code = status_code
         self.background = None
         self.init_headers(headers)
         self._write_body = write_body
-        # This function receives the length of each piece, and may raise to end the body.
+        # An optional callback that receives the length of each piece. It can raise an exception to abort the response.
         self.check: Callable[[int], Awaitable[None]] | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

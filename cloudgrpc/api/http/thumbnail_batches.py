@@ -1,7 +1,7 @@
 """Send many thumbnails in one response: /thumbnails?id=ID.VERSION&id=ID.VERSION.
 
-The body is a stream of length-prefixed records. Each is a line of JSON, followed by as many bytes of JPEG as the line
-says. A record leaves as soon as it is ready, so a slow node or a decoder holds up only its own thumbnail.
+The body is a stream of length-prefixed records. Each record is a line of JSON that gives the length, followed by that
+many bytes of JPEG. Records are sent as soon as they're ready, so a slow node or decoder only delays its own thumbnail.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Write
 
-# This is more than a phone's screen shows. The lookup of this many blocks a gateway on SQLite for about 2 ms.
+# More than fit on a phone screen. With SQLite, looking up this many thumbnails blocks the gateway for about 2 ms.
 MAX_THUMBNAILS = 32
 
 
@@ -48,7 +48,7 @@ def routes(calls: HttpCalls, previews: Previews) -> list[Route]:
 
 
 def _wanted_in(request: Request) -> dict[str, RequestedVersion]:
-    """Return the requested versions by the names that the request gives them. Raises: InvalidField."""
+    """Return the requested file versions, keyed by their `id` parameter. Raises: InvalidField."""
     names = request.query_params.getlist("id")
     if not 1 <= len(names) <= MAX_THUMBNAILS:
         raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_THUMBNAILS} times")
@@ -60,7 +60,7 @@ def _wanted_in(request: Request) -> dict[str, RequestedVersion]:
 
 
 async def _write_records(readings: Mapping[str, Reading], write: Write) -> None:
-    """Read all thumbnails at the same time. Those that are ready together leave in one write."""
+    """Read all thumbnails concurrently, and send those that finish together in a single write."""
     tasks = [asyncio.create_task(_record(name, reading)) for name, reading in readings.items()]
     pending = set(tasks)
     try:

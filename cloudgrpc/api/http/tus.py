@@ -1,12 +1,12 @@
-"""Receive large files by tus 1.0, the protocol for uploads that continue after a lost connection.
+"""Receive large files using tus 1.0, a protocol for uploads that can resume after a lost connection.
 
-POST /uploads          begin, or find the unfinished upload of the same file again
-HEAD /uploads/{id}     how much is stored
-PATCH /uploads/{id}    send more; the one that sends the last chunk finishes the upload
-DELETE /uploads/{id}   cancel
+    POST /uploads          create an upload, or find an unfinished upload of the same file
+    HEAD /uploads/{id}     report how much has been stored
+    PATCH /uploads/{id}    send more data; the request with the last chunk finishes the upload
+    DELETE /uploads/{id}   cancel the upload
 
-A PATCH may have any length. If its connection breaks, the bytes after the last whole chunk may have to be sent again.
-https://tus.io/protocols/resumable-upload explains the headers.
+A PATCH can be any length. If its connection drops, the bytes after the last complete chunk may have to be resent. The
+headers are described at https://tus.io/protocols/resumable-upload.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_sessions import Session
     from cloudgrpc.meta.transfers.upload_tails import Progress
 
-    # A step answers a person's request about the upload with an ID.
+    # A handler for a request about an existing upload. Takes the request, the caller and the upload ID.
     Step: TypeAlias = Callable[[Request, Person, str], Awaitable[Response]]
 
 PATH = "/uploads"
@@ -52,11 +52,11 @@ BEGIN_RPC = "UploadService/BeginUpload"
 VERSION = "1.0.0"
 EXTENSIONS = "creation,creation-with-upload,expiration,termination"
 CONTENT = "application/offset+octet-stream"
-# A phone that changes its network continues on a new connection, while the old one still seems to be open. So a sender
-# that is silent for this long makes way for the next one.
+# When a phone switches networks, it resumes on a new connection while the old one still appears to be open. So a new
+# connection can take over an upload once the old one has been idle for this long.
 SILENCE_S = 3.0
 
-# This many characters of an upload's metadata are kept, for answering HEAD.
+# The maximum length of the upload metadata that is stored for HEAD responses.
 METADATA_LETTERS = 2048
 
 
@@ -78,7 +78,7 @@ def routes(calls: HttpCalls, ordered: OrderedUploads) -> list[Route]:
 
 
 class _Endpoint:
-    """An ASGI app for one address. `verbs`: the RPC that does the same, and the function that answers."""
+    """An ASGI app for one URL. `verbs` maps each HTTP method to its equivalent RPC and its handler."""
 
     def __init__(
         self, calls: HttpCalls, verbs: Mapping[str, tuple[str, Callable[[Request], Awaitable[Response]]]]
@@ -94,7 +94,7 @@ class _Endpoint:
 
         request = Request(scope, receive, marked)
         verb = request.method
-        # A POST may stand for another method, because some networks block the others.
+        # Some networks block the other HTTP methods, so clients can tunnel them through POST.
         if verb == "POST":
             verb = request.headers.get("x-http-method-override", verb).upper()
         if verb == "OPTIONS":
@@ -117,7 +117,7 @@ class _Endpoint:
 
 @dataclass(frozen=True)
 class _Sender:
-    """The connection that sends an upload."""
+    """The connection that is currently sending an upload."""
 
     body: RequestBody
     work: asyncio.Task[Progress]
@@ -127,11 +127,11 @@ class TusUploads:
     def __init__(self, uploads: OrderedUploads) -> None:
         self._uploads = uploads
         self._sessions = uploads.sessions
-        # The keys are upload IDs.
+        # Keyed by upload ID.
         self._senders: dict[str, _Sender] = {}
 
     def steps(self) -> dict[str, tuple[str, Step]]:
-        """Return the methods of HTTP for an upload that has begun, each with the RPC that does the same."""
+        """Map each HTTP method for an existing upload to its equivalent RPC and its handler."""
         return {
             "HEAD": ("UploadService/GetUpload", self.report),
             "PATCH": ("UploadService/PutChunks", self.receive),
@@ -139,9 +139,9 @@ class TusUploads:
         }
 
     async def begin(self, request: Request, caller: Caller) -> Response:
-        """Create an upload, or find the unfinished one with the same fingerprint, and store a body that comes with it.
+        """Create an upload or resume an unfinished one with the same fingerprint, and store any request body.
 
-        An empty file is finished at once, because no PATCH will follow.
+        An empty file is finished immediately, because no PATCH will follow.
         """
         about = metadata_in(request.headers.get("upload-metadata", ""))
         expected = about.get("expected_version", "")
@@ -158,16 +158,16 @@ class TusUploads:
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
         session = await self._sessions.begin(upload_stream.request_of(caller, metadata), fingerprint, is_resumed=True)
-        # The metadata is stored, because tus returns it in the answer to HEAD.
+        # tus requires the metadata to be returned in HEAD responses.
         await self._uploads.describe(session.upload_id, _kept(request.headers.get("upload-metadata", "")))
         if not session.size_bytes:
             await self._sessions.finish(caller, session.upload_id, "")
         progress = await self._uploads.find(caller, session.upload_id)
-        # If the upload is continued, its beginning is of use only together with all the rest.
+        # When resuming, a body that starts at offset 0 is only useful if it contains the whole file.
         is_of_use = not progress.offset or length_of(request) == session.size_bytes
         if request.headers.get("content-type") == CONTENT and session.size_bytes and is_of_use:
             progress = await self._receive(request, caller, progress.session, 0, expected_version)
-        # An upload that is continued may have begun with another expectation, so the address holds the new one.
+        # A resumed upload may have started with a different expected version, so put the new one in the URL.
         query = f"?expected_version={expected}" if expected else ""
         return response_with(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
 
@@ -195,25 +195,25 @@ class TusUploads:
         return Response(status_code=204)
 
     async def _find(self, caller: Person, upload_id: str) -> Progress:
-        """Return the upload that a request names, after ending a connection that no longer sends it."""
+        """Return an upload's progress, first aborting the connection that is sending it if that has stalled."""
         upload_id = valid_upload_id(upload_id)
-        # The upload is looked up first, so that only its owner can end a connection.
+        # Look up the upload first, so that only its owner can abort a connection.
         progress = await self._uploads.find(caller, upload_id)
         sender = self._senders.get(upload_id)
         if sender is None or sender.body.silence_s <= SILENCE_S:
             return progress
         del self._senders[upload_id]
         sender.work.cancel()
-        # The cancelled task still stores the chunks that have arrived.
+        # The cancelled task still stores the chunks that it has already received.
         await asyncio.wait([sender.work])
         return await self._uploads.find(caller, upload_id)
 
     async def _receive(
         self, request: Request, caller: Person, session: Session, offset: int, expected_version: int | None
     ) -> Progress:
-        """Store the content that a request brings, and finish the upload if that was the last.
+        """Store the request body, and finish the upload if the file is now complete.
 
-        Raises: UploadInUse, InvalidField, and what `OrderedUploads.put` and `UploadSessions.finish` raise.
+        Raises: UploadInUse, InvalidField, and the errors of `OrderedUploads.put` and `UploadSessions.finish`.
         """
         left = session.size_bytes - offset
         length = length_of(request)
@@ -237,7 +237,7 @@ class TusUploads:
         except asyncio.CancelledError:
             if self._senders.get(session.upload_id) is sender:
                 raise
-            # Another connection has taken the upload over.
+            # Another connection has taken over the upload.
             raise UploadInUse from None
         finally:
             if self._senders.get(session.upload_id) is sender:
@@ -248,13 +248,13 @@ class TusUploads:
 def _report(error: CloudError) -> Response:
     response = error_response(error)
     if isinstance(error, UploadEnded):
-        # After this status, clients begin the upload again.
+        # This status makes clients restart the upload.
         response.status_code = 410
     return response
 
 
 def response_with(status: int, progress: Progress, **headers: str) -> Response:
-    """Return a response with the state of an upload."""
+    """Return a response whose headers report the upload's progress."""
     session = progress.session
     state = {"Upload-Offset": str(progress.offset), "Upload-Expires": _date(session.ends_at)}
     if answer := session.answer:
@@ -279,12 +279,12 @@ def bytes_in(request: Request, header: str) -> int:
 
 
 def _kept(metadata: str) -> str:
-    """Return as many of the first pairs as fit into METADATA_LETTERS."""
+    """Truncate the metadata to `METADATA_LETTERS` characters, keeping only whole key-value pairs."""
     return metadata if len(metadata) <= METADATA_LETTERS else metadata[:METADATA_LETTERS].rpartition(",")[0].rstrip()
 
 
 def metadata_in(header: str) -> dict[str, str]:
-    """Return what a client says about the file: names and values in Base64. Raises: InvalidField."""
+    """Parse the Upload-Metadata header, a list of keys with Base64-encoded values. Raises: InvalidField."""
     try:
         pairs = [part.strip().partition(" ") for part in header.split(",") if part.strip()]
         return {name: base64.b64decode(value, validate=True).decode() for name, _, value in pairs}

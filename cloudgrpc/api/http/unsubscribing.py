@@ -1,7 +1,7 @@
-"""Stop a kind of mail when its reader presses "Unsubscribe" in a mail program (one-click unsubscribe, RFC 8058).
+"""Handle the "Unsubscribe" button in email clients (one-click unsubscribe, RFC 8058) for one type of email.
 
-The reader's mail provider sends a POST to the address in the header `List-Unsubscribe`, without cookies. A GET of that
-address opens the page, which changes nothing until a button is pressed, because mail scanners open links.
+The recipient's email provider sends a POST, without cookies, to the URL in the `List-Unsubscribe` header. A GET to the
+same URL opens the web app, which changes nothing until the user clicks a button, because email scanners follow links.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Store a small file with one request: PUT /files?parent=FOLDER_ID&name=NAME&request_id=…
+"""Upload a small file in a single request: PUT /files?parent=FOLDER_ID&name=NAME&request_id=...
 
-Larger ones go through `tus`, which keeps what has arrived.
+Larger files use `tus`, which can resume an interrupted upload.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Serve the drive's page on the port of [web]: its files, JSON calls, and the routes that move people's files."""
+"""Serve the web app on the [web] port: static files, the JSON API, and the upload and download routes."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ PAGE_POLICY = (
     "default-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"
     " form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 )
-# Workers reach nothing. One hashes with WebAssembly, and the others read Office files.
+# Web workers aren't allowed to load anything. One computes hashes with WebAssembly, and the others parse Office files.
 WORKERS = frozenset({"worker.js", "word.js", "sheets.js", "slides.js"})
 WORKER_POLICY = "default-src 'none'; script-src 'wasm-unsafe-eval'"
-# For every response that does not set them itself, as those with people's own files do.
+# Default headers. A response can set its own values, as those that contain users' files do.
 HEADERS = {
     "Content-Security-Policy": PAGE_POLICY,
     "X-Content-Type-Options": "nosniff",
@@ -50,14 +50,14 @@ HEADERS = {
     "Cross-Origin-Opener-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "same-origin",
 }
-# For everything below the address of a public link, which is a secret.
+# Headers for everything under a public link's URL, which must stay secret.
 LINK_HEADERS = {
     "Referrer-Policy": "no-referrer",
     "X-Robots-Tag": "noindex, nofollow",
     "Cache-Control": "private, no-store",
 }
 
-# As an exception, the pictures of a gallery are cached briefly, so that going back costs no data.
+# Gallery images are an exception: they're cached briefly so that navigating back doesn't use any data.
 KEPT_BRIEFLY = "private, max-age=600"
 
 HSTS = "max-age=31536000"
@@ -75,10 +75,11 @@ def build_app(
     has_tls: bool = False,
     routes: Sequence[BaseRoute] = (),
 ) -> ASGIApp:
-    """Build the app.
+    """Build the ASGI app that serves the web app.
 
-    `rpcs`: those that the page may call. `public_url`: as in [web]. `has_tls`: browsers reach this
-    gateway by HTTPS only. `routes`: further ones, made by `HttpCalls.route`. `app_color`: "" without apps.
+    `rpcs` are the RPCs that the web app can call. `public_url` is the [web] setting. `has_tls` is True if browsers only
+    reach this gateway over HTTPS. `routes` are extra routes, created with `HttpCalls.route`. `app_color` is "" if apps
+    are disabled.
     """
     files = StaticFiles()
 
@@ -112,7 +113,7 @@ def build_app(
 
     app = Starlette(
         routes=[
-            # Starlette tries the routes in this order, and JSON calls are the most frequent.
+            # Starlette tries routes in order, and JSON API requests are the most frequent.
             *json_calls.routes(calls, rpcs),
             *routes,
             *branding.routes(calls, site),
@@ -129,7 +130,7 @@ def build_app(
 
 
 async def _missed_share(_request: Request) -> Response:
-    """Answer the share target while no service worker does, as after a sign-out."""
+    """Handle a share target request that no service worker intercepted, for example after signing out."""
     return RedirectResponse("/backup?missed", 303)
 
 
@@ -138,7 +139,7 @@ async def _clear_cache(_request: Request) -> Response:
 
 
 class Guard:
-    """Refuse changes that another site requests, and add the headers that every response or page needs."""
+    """Middleware that rejects cross-site write requests and adds the headers that every response or page needs."""
 
     def __init__(self, app: ASGIApp, devices: DeviceCookie, public_host: str, *, has_tls: bool) -> None:
         self._app = app
@@ -160,14 +161,14 @@ class Guard:
                     caching = headers.get("cache-control", "")
                     headers.update(LINK_HEADERS | ({"Cache-Control": caching} if "max-age" in caching else {}))
                 is_page = headers.get("content-type", "").startswith("text/html")
-                # A browser gets its device cookie with its first page, so that rate limits can tell devices behind one
-                # address apart.
+                # Set the device cookie on a browser's first page load, so that rate limits can distinguish devices that
+                # share an IP address.
                 cookie = self._devices.first_header(HTTPConnection(scope)) if is_page else None
                 if cookie:
                     headers.append("Set-Cookie", cookie)
             await send(message)
 
-        # These routes use no session that another site could borrow, and their requests name no origin.
+        # These routes don't use a session that another site could exploit, and their requests don't include an origin.
         is_sessionless = is_link or scope["path"] == UNSUBSCRIBE_PATH or scope["path"].startswith(forwarder.PATH)
         if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_own(Headers(scope=scope)):
             await self._app(scope, receive, guarded)
@@ -175,10 +176,10 @@ class Guard:
             await error_response(CrossSite())(scope, receive, guarded)
 
     def _is_own(self, headers: Headers) -> bool:
-        """Return whether the browser says that a page of this drive sends the request."""
+        """Return whether the browser's headers show that the request came from one of our own pages."""
         site = headers.get("sec-fetch-site")
         if site is not None:
             return site in {"same-origin", "none"}
-        # Browsers leave it out on plain HTTP, but name the page's origin.
+        # Browsers omit Sec-Fetch-Site over plain HTTP, but still send Origin.
         origin = urlsplit(headers.get("origin", "")).netloc
         return bool(origin) and origin in {headers.get("host"), self._public_host}

@@ -1,7 +1,7 @@
-"""Serve the gateway's HTTP port: Campay's webhook, and the monitoring routes.
+"""Serve the gateway's HTTP port: the Campay webhook and the monitoring routes.
 
-A webhook call only prompts the gateway to read the payment's record at Campay. The call is checked by its signature
-alone, and the status and amount in it are not read.
+A webhook request only prompts the gateway to fetch the payment's record from Campay. Only the request's signature is
+verified; its status and amount are ignored.
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ log = logging.getLogger(__name__)
 
 PATH = "/webhooks/campay"
 
-# `doctor` recognises the webhook by this answer.
+# `doctor` recognises the webhook by this response text.
 UNSIGNED = "the signature is wrong"
 
 MAX_BYTES = 16 << 10
 MAX_FIELDS = 100
 
-# The body must arrive within this time.
+# The timeout for receiving the request body.
 PATIENCE_S = 10.0
 
 ID_LETTERS = 64
@@ -51,15 +51,15 @@ MINUTE_US = 60_000_000
 
 class Payments(Protocol):
     async def handle_webhook(self, external_reference: str, reference: str) -> None:
-        """Have Campay's record of this payment read in the background. Unknown payments are ignored.
+        """Fetch this payment's record from Campay in the background. Unknown payments are ignored.
 
-        `external_reference` is our ID of the payment, and `reference` is Campay's. Raises: CloudError.
+        `external_reference` is our ID for the payment, and `reference` is Campay's. Raises: CloudError.
         """
 
     async def record_webhook(
         self, external_reference: str, reference: str, method: str, field_names: list[str], *, is_refused: bool
     ) -> None:
-        """Record for operators that a call named this payment. Raises: CloudError."""
+        """Record, for admins to see, that a webhook request referred to this payment. Raises: CloudError."""
 
 
 def build_app(
@@ -72,12 +72,12 @@ def build_app(
 ) -> Starlette:
     """Build the app for the gateway's HTTP port.
 
-    `per_minute`: webhook calls that one address may make. `behind_proxy`: as in [gateway]. `watched`: the routes of
-    `monitoring.routes`.
+    `per_minute` is the webhook rate limit for each IP address. `behind_proxy` is the [gateway] setting. `watched`
+    contains the routes from `monitoring.routes`.
     """
     webhook = Webhook(payments, webhook_key, per_minute, behind_proxy=behind_proxy)
     app = Starlette(routes=[Route(PATH, webhook.answer, methods=["GET", "POST"]), *watched])
-    # A path with a slash at its end is not redirected.
+    # Don't redirect paths that have a trailing slash.
     app.router.redirect_slashes = False
     return app
 
@@ -102,13 +102,16 @@ class Webhook:
         parameters = _parameters(request, body)
         response = await self._process(parameters)
         if response.status_code in (200, 403):
-            # The record follows the answer, so that the answer's time does not reveal whether the payment exists.
+            # Record the request after responding, so that the response time doesn't reveal whether the payment exists.
             is_refused = response.status_code == 403
             response.background = BackgroundTask(self._record, request.method, parameters, is_refused=is_refused)
         return response
 
     async def _record(self, method: str, parameters: dict[str, str], *, is_refused: bool) -> None:
-        """Record the form of a call without its values, so that `doctor --trial` can tell how Campay calls."""
+        """Record a request's method and field names, but not their values.
+
+        `doctor --trial` uses them to report the format of Campay's requests.
+        """
         payment_id = _id(parameters.get("external_reference", ""))
         reference = _id(parameters.get("reference", ""))
         if not (payment_id or reference):
@@ -120,7 +123,7 @@ class Webhook:
             log.info("couldn't record webhook request for payment %s: %s", payment_id, error)
 
     async def _process(self, parameters: dict[str, str]) -> Response:
-        """Process a call. The answer is the same for known and unknown payments, so that it reveals nothing."""
+        """Handle a webhook request. The response doesn't reveal whether the payment exists."""
         if not self._key:
             log.warning("can't verify webhook request: [campay] webhook_key isn't set")
             return _response(503, "can't verify the request right now")
@@ -143,14 +146,14 @@ class Webhook:
 
 
 class PerMinute:
-    """Limit how many calls a minute each caller may make, counted in this process."""
+    """An in-process rate limiter that allows each caller a fixed number of requests per minute."""
 
     def __init__(self, count: int) -> None:
         self._rule = RateLimit("", max(1, MINUTE_US // count), count)
         self._due: dict[str, int] = {}
 
     def take(self, name: str) -> int:
-        """Return 0 if the call is allowed, otherwise the seconds to wait."""
+        """Return 0 if the request is allowed, or else the number of seconds to wait."""
         moment = clock.monotonic_us()
         self._due[name], wait_us = take_turn(self._rule, self._due.get(name, 0), moment)
         if len(self._due) > MAX_PEERS:
@@ -159,7 +162,7 @@ class PerMinute:
 
 
 async def _body(request: Request) -> bytes | None:
-    """Return the body, or None without reading the rest if it is longer than MAX_BYTES.
+    """Return the request body, or stop reading and return None if it exceeds `MAX_BYTES`.
 
     Raises: TimeoutError.
     """
@@ -173,9 +176,9 @@ async def _body(request: Request) -> bytes | None:
 
 
 def _parameters(request: Request, body: bytes) -> dict[str, str]:
-    """Return the parameters of a call, without those that cannot be read.
+    """Return the request's parameters, skipping any that can't be parsed.
 
-    They come from the query and from the body, which may be a form or JSON. The body's take precedence.
+    They come from the query string and the body, which can be a form or JSON. The body takes precedence.
     """
     parameters = dict(request.query_params)
     text = body.decode(errors="replace").strip()
@@ -194,7 +197,7 @@ def _parameters(request: Request, body: bytes) -> dict[str, str]:
 
 
 def _id(text: str) -> str:
-    """Return a payment's ID or Campay's reference in a form that is safe to log."""
+    """Make a payment ID or Campay reference safe to log."""
     return "".join(letter for letter in text[:ID_LETTERS] if letter.isprintable())
 
 

@@ -1,7 +1,7 @@
-"""Send files and folders as one zip archive: GET or POST /zip with an `id` for each, and optionally the `name`.
+"""Download files and folders as a zip archive: GET or POST /zip, with an `id` for each and an optional `name`.
 
-The archive is written while it is sent, so its length is not known before. Nothing is compressed, because most large
-files are compressed already.
+The archive is generated as it's sent, so its length isn't known in advance. Entries aren't compressed, because most
+large files are already compressed.
 """
 
 from __future__ import annotations
@@ -40,24 +40,24 @@ if TYPE_CHECKING:
 
 FORM_BYTES = 1 << 20
 
-# This allowance is for the other fields of the form, and for the escapes in a name.
+# Extra allowance for the other form fields and for percent-escapes in the name.
 FORM_SLACK = 1000
 
-# The form must arrive within this time.
+# The timeout for receiving the form.
 PATIENCE_S = 30.0
 
 MAX_SELECTED = 10_000
 
-# An archive with several entries gets this name.
+# The default name for an archive of several items.
 ALL = "files"
 
 ENDING = ".zip"
 LEFT_OUT = Message("This file wasn't included because its location data can't be removed.")
 
-# Fewer bytes than this are collected before they are sent.
+# Output is buffered until it reaches this size.
 PACKET_BYTES = 64 << 10
 
-# These modes apply if none is stored.
+# Default modes for entries that don't have one stored.
 FILE_MODE = 0o644
 FOLDER_MODE = 0o755
 WINDOWS_FILE = 0x20
@@ -86,7 +86,10 @@ class ZipDownload:
         return conditional.generated(request, await self.archive(caller, selected, name))
 
     async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "", language: str = "") -> Response:
-        """Return these files and folders as one archive. Raises: Missing, ArchiveTooLarge, InvalidField, as `Gate`."""
+        """Return a response that streams these files and folders as one archive.
+
+        Raises: Missing, ArchiveTooLarge, InvalidField, and the errors of `Gate`.
+        """
         selected = await self._archiving.select(caller, entry_ids)
         await self._downloads.gate.check_archive(caller, entry_ids)
         name = name or (len(selected) == 1 and selected[0].name) or ALL
@@ -99,9 +102,10 @@ class ZipDownload:
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
     async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write, locale: Locale) -> None:
-        """Write the archive entry by entry. Folders and small files come as bytes, and larger files are streamed.
+        """Write the archive one entry at a time.
 
-        A content of None stands for a file whose GPS position cannot be removed, and a text file explains its absence.
+        Folders and small files arrive as bytes, and larger files are streamed. `content` is None for a file whose GPS
+        location can't be removed; that file is replaced by a text file explaining why it's missing.
         """
         archive = ZipWriter(await self._archiving.utc_offset_s())
         output = _Output(write)
@@ -124,7 +128,7 @@ class ZipDownload:
 
 
 class _Output:
-    """Lets short pieces wait for more."""
+    """A write buffer that combines small pieces into larger writes."""
 
     def __init__(self, write: Write) -> None:
         self._write = write
@@ -146,11 +150,11 @@ class _Output:
 
 
 async def _form(request: Request) -> dict[str, list[str]]:
-    """Return the parameters in the query and in the form."""
+    """Return the parameters from both the query string and the form body."""
     text = request.url.query
     if request.method == "POST":
         text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
-    # These characters are counted first, because each costs the parser a step.
+    # Limit the number of these characters before parsing, because each one adds work for the parser.
     if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:
         raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
@@ -160,15 +164,18 @@ def _entry(path: str, entry: File | Folder) -> ZipEntry:
     modified_ns = entry.attributes.modified_ns
     is_file = isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
-    # Windows has neither modes nor links, so unzip applies the umask to an entry that claims to come from there.
+    # Windows has no modes or symlinks, so unzip applies the umask to entries that are marked as created on Windows.
     if entry.attributes.is_foreign:
-        # Somebody else chose this entry's mode or link target, so neither is passed on.
+        # Someone else chose this entry's mode or symlink target, so leave both out.
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
     return ZipEntry(path, seconds, UNIX, _mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 
 
 def _mode(path: str, entry: File | Folder) -> int:
-    """Return the type and permissions as on Unix. A link that leads out of its top folder becomes a text file."""
+    """Return an entry's Unix file type and permission bits.
+
+    A symlink that points outside its top-level folder becomes a regular text file.
+    """
     mode = entry.attributes.mode
     target = entry.attributes.link_target
     if target:

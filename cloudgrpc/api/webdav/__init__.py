@@ -1,1 +1,1 @@
-"""WebDAV (RFC 4918) at /dav on the port of [web]."""
+"""WebDAV (RFC 4918), served at /dav on the [web] port."""

@@ -1,4 +1,4 @@
-"""Take the requests for files under each prefix of WebDAV, and pass them to their methods."""
+"""Route file requests under each WebDAV prefix to the handler for their HTTP method."""
 
 from __future__ import annotations
 
@@ -27,9 +27,10 @@ if TYPE_CHECKING:
 
 
 class DavApp:
-    """An ASGI app that serves WebDAV, and passes all other requests on to `others`.
+    """An ASGI app that serves WebDAV and passes all other requests to `others`.
 
-    `put` also takes parts of a file. `report` answers the REPORT of an app. `has_apps`: as `enabled` in [apps].
+    `put` handles PUT, including files uploaded in parts. `report` handles REPORT requests from the apps. `has_apps` is
+    the `enabled` setting in [apps].
     """
 
     def __init__(
@@ -60,7 +61,7 @@ class DavApp:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         verb = scope["method"]
         mount = mount_of(scope)
-        # Windows asks the server's root before it connects.
+        # Windows sends OPTIONS to the server's root before connecting.
         if (verb, scope["path"]) == ("OPTIONS", "/"):
             await capabilities()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):

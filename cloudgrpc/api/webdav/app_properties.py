@@ -1,6 +1,7 @@
-"""Say what the sync apps learn about a file or folder: ID, permissions, entity tag, and what phones show.
+"""The WebDAV properties used by the sync apps: ID, permissions, ETag, and the details that the mobile apps display.
 
-These properties exist only under the apps' prefixes, where they replace live and stored ones of the same name.
+These properties only exist under the apps' URL prefixes, where they override live and stored properties of the same
+name.
 """
 
 from __future__ import annotations
@@ -28,10 +29,10 @@ DIMENSIONS = f"{NC}metadata-photos-size"
 SHAREES = f"{NC}sharees"
 LIVE_PHOTO = f"{NC}metadata-files-live-photo"
 
-# A share lies at this depth, as in shared/OWNER/NAME.
+# The path depth of a shared item: shared/OWNER/NAME.
 SHARE_DEPTH = 3
 
-# The apps use this number for a public link.
+# The apps' share type for a public link.
 LINK_SHARE = 3
 
 # Android ignores a sharee without an ID or a name.
@@ -41,7 +42,10 @@ _LINK_SHAREE = (
 
 
 def id_of(number: int, names: Names = (), *, is_own: bool = True) -> str:
-    """Return `oc:id`. An entry can appear in two shares, one inside the other, and apps need an ID for each place."""
+    """Return the value of `oc:id`.
+
+    If one share is inside another, an entry can appear in both, and the apps need a different ID for each path.
+    """
     is_in_share = not is_own and len(names) >= SHARE_DEPTH
     return f"{number:08}oc{zlib.crc32(names[SHARE_DEPTH - 1].encode()) if is_in_share else 0:08x}"
 
@@ -51,9 +55,10 @@ def has_preview(entry: object) -> bool:
 
 
 def _permissions(resource: Resource, dav: DavRequest) -> str:
-    """Return Nextcloud's letters for what the caller may do with a resource.
+    """Return the caller's permissions on a resource as Nextcloud permission letters.
 
-    S shared with me, G read, R share, D delete, N rename, V move, W write a file, CK create files and folders.
+    S = shared with me, G = read, R = share, D = delete, N = rename, V = move, W = write a file, CK = create files and
+    folders.
     """
     key = dav.person.key
     is_own = resource.permission == "own"
@@ -62,7 +67,7 @@ def _permissions(resource: Resource, dav: DavRequest) -> str:
     if resource.permission in {"", "read"} or is_key_read_only:
         return letters
 
-    # Neither the root of the own drive nor the top of a share can be deleted, renamed or moved.
+    # The root of the user's drive and the root of a share can't be deleted, renamed or moved.
     top_depth = 0 if is_own else SHARE_DEPTH
     if len(resource.names) > top_depth:
         if is_own and key is not None and key.is_for_device:
@@ -82,12 +87,15 @@ def _modified(one: Resource, dav: DavRequest) -> str:
 
 
 def _owner(one: Resource, own: str) -> str:
-    """Return `own`, or for what others share their address."""
+    """Return `own` for the caller's own resources, or the owner's email address for shared ones."""
     return replies.text(own if one.permission == "own" or len(one.names) == 1 else one.names[1])
 
 
 def _live_photo(one: Resource, _dav: DavRequest) -> str | None:
-    """Return what iOS has stored to name the other half. The stored element has a prefix that iOS would not find."""
+    """Return the reference that iOS stored to the other half of a Live Photo.
+
+    The stored element can't be returned as is, because iOS wouldn't recognise its namespace prefix.
+    """
     return (
         replies.text(bodies.parse(one.dead[LIVE_PHOTO].encode(), LIVE_PHOTO).text or "")
         if LIVE_PHOTO in one.dead
@@ -99,7 +107,7 @@ def _of_media(value: Callable[[MediaInfo], object]) -> Callable[[Resource, DavRe
     return lambda one, _: value(one.entry.media) if isinstance(one.entry, File) and one.entry.media else None
 
 
-# As `properties._LIVE`. Android fails on an empty number, so an unknown one must be None.
+# Same format as `properties._LIVE`. Android fails on an empty numeric property, so unknown numbers must be None.
 LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
     "{DAV:}getetag": _etag,
     "{DAV:}getlastmodified": _modified,

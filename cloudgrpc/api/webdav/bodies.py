@@ -1,4 +1,7 @@
-"""Read the XML of PROPFIND, PROPPATCH and LOCK. Invalid XML raises InvalidField. Names are {namespace}name."""
+"""Parse the XML bodies of PROPFIND, PROPPATCH and LOCK requests.
+
+Invalid XML raises InvalidField. Names have the form {namespace}name.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +20,10 @@ if TYPE_CHECKING:
 MAX_BYTES = 64 << 10
 MAX_LEVELS = 32
 
-# Attributes count as elements here.
+# Attributes also count towards this limit.
 MAX_ELEMENTS = 2500
 
-# A list repeats the requested names and the owners of locks for every entry.
+# These need limits because a listing repeats the requested property names and the lock owners for every entry.
 NAME_LETTERS = 512
 ALL_NAMES_LETTERS = 16 << 10
 OWNER_LETTERS = 1024
@@ -29,18 +32,18 @@ LANGUAGE = "{http://www.w3.org/XML/1998/namespace}lang"
 
 @dataclass(frozen=True)
 class Wanted:
-    """The properties that a PROPFIND asks for."""
+    """The properties requested by a PROPFIND."""
 
     names: tuple[str, ...] = ()
-    # The request asks for the usual properties, in addition to `names`.
+    # Whether the default properties were requested in addition to `names`.
     is_all: bool = False
     has_values: bool = True
 
 
-# The cache helps, because a client sends the same body every time.
+# Cached because a client sends the same body every time.
 @lru_cache(maxsize=32)
 def wanted_in(body: bytes) -> Wanted:
-    """Return the properties that the body of a PROPFIND asks for. An empty body asks for all, as RFC 4918 says."""
+    """Return the properties that a PROPFIND body requests. An empty body means all of them (RFC 4918)."""
     if not body.strip():
         return Wanted(is_all=True)
     root = parse(body, "{DAV:}propfind")
@@ -60,7 +63,10 @@ def wanted_by(elements: Iterable[Element], *, is_all: bool = False) -> Wanted:
 
 
 def changes_in(body: bytes) -> dict[str, Element | None]:
-    """Return the new value of each property, or None if it is removed. The last instruction for a name counts."""
+    """Return each property's new value from a PROPPATCH body, or None if the property is being removed.
+
+    If a property appears more than once, the last instruction wins.
+    """
     root = parse(body, "{DAV:}propertyupdate")
     changes = {
         one.tag: one if step.tag == "{DAV:}set" else None
@@ -70,7 +76,7 @@ def changes_in(body: bytes) -> dict[str, Element | None]:
     }
     if not changes:
         _refuse("must set or remove a property")
-    # A value inherits its language from the elements around it.
+    # A value inherits xml:lang from its ancestors.
     for parent in (root, *root, *root.iterfind("*/*")):
         for child in parent if LANGUAGE in parent.attrib else ():
             child.attrib.setdefault(LANGUAGE, parent.attrib[LANGUAGE][:NAME_LETTERS])
@@ -78,7 +84,7 @@ def changes_in(body: bytes) -> dict[str, Element | None]:
 
 
 def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
-    """Return the lock that the body of a LOCK asks for. `is_deep`: it also covers everything below a folder."""
+    """Return the lock that a LOCK body requests. If `is_deep`, it also covers everything inside a folder."""
     root = parse(body, "{DAV:}lockinfo")
     scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
     if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:
@@ -91,13 +97,16 @@ def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
 
 
 def serialized(element: Element) -> str:
-    """Return an element as XML that declares its own namespaces."""
+    """Serialise an element as XML, including its own namespace declarations."""
     element.tail = None
     return tostring(element, encoding="unicode").replace("\r", "&#13;")
 
 
 def parse(body: bytes, root_name: str) -> Element:
-    """Parse with expat itself, because ElementTree's parser cannot be stopped before it expands entities."""
+    """Parse an XML body and check the name of its root element.
+
+    This uses expat directly, because ElementTree's parser can't be stopped before it expands entities.
+    """
     builder = TreeBuilder()
     open_names = list[str]()
     elements = 0

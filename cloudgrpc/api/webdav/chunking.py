@@ -1,6 +1,7 @@
-"""Take large files from the sync apps in parts, below /remote.php/dav/uploads/USER.
+"""Receive large files from the sync apps in parts, under /remote.php/dav/uploads/USER.
 
-An app creates a folder there, puts numbered files into it, and moves the name `.file` to where the whole file belongs.
+The app creates a folder there, uploads numbered parts into it, and then moves the special name `.file` to the
+destination path.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 ROOT = "/remote.php/dav/uploads"
 _UPLOAD_NAME = re.compile(r"[\w.-]{1,100}", re.ASCII)
 
-# A part is named by a number, or by its first and last byte.
+# A part's name is either a number or a range from its first byte to its last.
 _PART_NAME = re.compile(r"([0-9]{1,18})(?:-[0-9]{1,18})?")
 
 _OLD_PART = re.compile(r"(?P<name>.+)-chunking-(?P<upload>\w+-(?P<count>[0-9]{1,9}))-(?P<index>[0-9]{1,9})")
@@ -41,7 +42,7 @@ _MOUNT = Mount(ROOT)
 
 
 class Chunking:
-    """`public_url`: as in [web]."""
+    """Handlers for uploads sent in parts. `public_url` is the [web] setting."""
 
     def __init__(self, uploads: PartUploads, methods: Methods, public_url: str) -> None:
         self._uploads = uploads
@@ -60,7 +61,10 @@ class Chunking:
         ]
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
-        """Answer a PUT to a path. In the older protocol it may bring a part, and the last one ends the upload."""
+        """Handle a PUT to a file path.
+
+        In the older chunking protocol, the request may contain a single part, and the last part finishes the upload.
+        """
         if "oc-chunked" not in request.headers:
             return await self._methods.put(request, dav)
         found = _OLD_PART.fullmatch("".join(dav.names[-1:]))
@@ -68,7 +72,7 @@ class Chunking:
             raise InvalidField(field="path", reason="must end with -chunking-ID-COUNT-INDEX")
         dav = replace(dav, names=(*dav.names[:-1], check_name(found["name"], "path")))
         number = int(found["index"]) + 1
-        # The path is part of the name, because the app's IDs are times, which repeat.
+        # Include the path in the upload name, because the app's upload IDs are timestamps and aren't unique.
         name = sha256(repr((dav.names, found["upload"])).encode()).hexdigest()
         await self._uploads.begin(name, dav, _total(request))
         response = await self._store(request, dav.person, name, number, found["index"])
@@ -76,7 +80,7 @@ class Chunking:
         return await self._join(request, dav, name) if is_last else response
 
     async def _begin(self, request: Request, caller: Caller) -> Response:
-        """Succeed also for an open upload, because Android begins each try in this way."""
+        """Start an upload. This succeeds even if it's already open, because Android does it on every attempt."""
         names = headers.destination_of(request, self._public_url).names if "destination" in request.headers else ()
         await self._uploads.begin(_name(request), headers.dav_request(request, caller, names, _MOUNT), _total(request))
         return Response(status_code=201)
@@ -99,7 +103,10 @@ class Chunking:
         return await self._store(request, caller, _name(request), int(name[1]), name[0])
 
     async def _store(self, request: Request, caller: Caller, name: str, number: int, part_name: str) -> Response:
-        """Store the body as one part of the upload `name`. `number` orders the parts, and listings show `part_name`."""
+        """Store the body as one part of the upload `name`.
+
+        `number` determines the order of the parts, and `part_name` is the name shown in listings.
+        """
         if (size_bytes := headers.size_of(request)) is None:
             return replies.failure(InvalidField(field="Content-Length", reason="is required"), 411)
         upload = await self._parts.find_open(caller, name)
@@ -107,8 +114,8 @@ class Chunking:
         try:
             await self._parts.put(caller, upload, number, part_name, size_bytes, read=read)
         except QuotaExceeded:
-            # This drops the stored parts and frees their quota, which would keep out photos that fit. It is done only
-            # for Android, because only that app is known to ask at each try which parts are there.
+            # Discard the stored parts to free their quota, which would otherwise block photos that do fit. Only do this
+            # for Android, the only app known to check which parts exist on every attempt.
             if headers.is_android(request) and not upload.announced_bytes:
                 await self._parts.set_aside(upload, size_bytes)
             raise

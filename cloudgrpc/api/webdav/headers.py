@@ -1,4 +1,4 @@
-"""Read the path and the headers of a WebDAV request. Invalid ones raise InvalidField."""
+"""Parse the path and headers of a WebDAV request. Invalid values raise InvalidField."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 INFINITY = "infinity"
 
-# A number with this many digits fits into the database's integers.
+# The maximum number of digits in a size, so that it fits in a database integer.
 SIZE_DIGITS = 18
 
 _ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
@@ -39,7 +39,10 @@ _SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
 
 
 def key_of(request: Request) -> str:
-    """Return the access key: a bearer token, or the password of Basic with any user name. "" if there is none."""
+    """Return the request's access key, or "" if there is none.
+
+    The key is either a bearer token or a Basic authentication password, with any username.
+    """
     scheme, _, value = request.headers.get("authorization", "").partition(" ")
     if scheme.lower() == "bearer":
         return value.strip()
@@ -58,10 +61,13 @@ def path_of(request: Request) -> tuple[mounts.Mount, Names]:
 
 
 def dav_request(request: Request, caller: Caller, names: Names, mount: mounts.Mount) -> DavRequest:
-    """Return who asks for a path. A sync app is known by its name, because other clients use its prefixes too."""
+    """Build the `DavRequest` for this caller and path.
+
+    Sync apps are detected by User-Agent, because other clients use the same URL prefixes.
+    """
     is_by_app = _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
     if is_by_app and caller.key and caller.key.is_for_backups:
-        # Apps delete and replace without a condition, so they need the trash and versions.
+        # The apps delete and overwrite files unconditionally, so they need the trash and previous versions.
         raise DavRefused(path=mount.root, reason="sync apps can't use an access key meant for backups")
     makes_parents = request.headers.get("x-nc-webdav-auto-mkcol") == "1"
     conditions = conditions_of(request, names)
@@ -78,7 +84,7 @@ def conditions_of(request: Request, names: Names) -> Conditions:
     if not any(name.startswith(b"if") for name, _ in request.scope["headers"]):
         return NO_CONDITIONS
     clauses = parse_if(request.headers.get("if", ""), names, _names_in)
-    # A download checks the preconditions of HTTP itself, because it may answer with 304.
+    # Downloads check the HTTP preconditions themselves, because they may need to return 304.
     if request.method in READS:
         return Conditions(clauses) if clauses else NO_CONDITIONS
     return Conditions(clauses, preconditions_of(request))
@@ -92,7 +98,10 @@ def depth_of(request: Request, *allowed: str) -> str:
 
 
 def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -> Destination:
-    """Return the destination of COPY or MOVE. Raises: DavRefused if it is not in this drive, AlbumsReadOnly."""
+    """Return the destination of a COPY or MOVE.
+
+    Raises: DavRefused if the destination is outside this drive, AlbumsReadOnly.
+    """
     address = request.headers.get("destination", "")
     overwrite = request.headers.get("overwrite", "T").upper()
     if not _ADDRESS.fullmatch(address):
@@ -109,16 +118,17 @@ def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -
 
 
 def timeout_of(request: Request) -> int:
-    """Return how many seconds a lock lasts."""
+    """Return the lock's timeout in seconds."""
     found = re.match(r"second-([0-9]{1,10})\b", request.headers.get("timeout", "").lower())
     return max(1, min(int(found[1]), LONGEST_S)) if found else LONGEST_S
 
 
 def size_of(request: Request) -> int | None:
-    """Return the size of an upload, or None if it is unknown. Finder announces it in a header of its own."""
+    """Return the upload's size, or None if it's unknown. Finder sends the size in a custom header."""
     size = request.headers.get("x-expected-entity-length")
     if "transfer-encoding" not in request.headers:
-        # Some proxies drop Finder's body. The announced size then keeps an empty file from replacing the real one.
+        # Some proxies drop Finder's request body. Using the declared size stops an empty file from replacing the real
+        # one.
         size = str(length_of(request) or size or 0)
     return size_in(size)
 
@@ -135,13 +145,13 @@ def attributes_of(request: Request) -> Attributes:
         return NO_ATTRIBUTES
     if (moment := time_ns(text)) is None:
         raise InvalidField(field="X-OC-Mtime", reason="must be a Unix timestamp in seconds, before the year 2262")
-    # An invalid time of creation is ignored, because it matters too little to refuse a file.
+    # Ignore an invalid creation time: it isn't important enough to reject the file.
     created_ns = time_ns(request.headers.get("x-oc-ctime", ""))
     return Attributes(moment, creation_s=None if created_ns is None else created_ns // 10**9)
 
 
 def time_ns(text: str) -> int | None:
-    """Read seconds since 1970 or an HTTP date. Return None for anything else, or if it cannot be stored."""
+    """Parse Unix seconds or an HTTP date into nanoseconds. Return None if it's invalid or out of range."""
     if found := _SECONDS.fullmatch(text.strip()):
         moment = int(found[1] + (found[2] or "").ljust(9, "0"))
     elif (seconds := date_s(text)) is not None:
@@ -152,21 +162,21 @@ def time_ns(text: str) -> int | None:
 
 
 def _host(address: str) -> str:
-    """Return the host of an address without scheme and port, which a proxy changes."""
+    """Return a URL's host, without the scheme and port, which a proxy can change."""
     found = _ADDRESS.fullmatch(address)
     return (found["host"] or "").lower() if found else ""
 
 
 def _names_in(address: str) -> Names | None:
-    """Return the path below a prefix of WebDAV, or None for another address."""
+    """Return a URL's path segments after its WebDAV prefix, or None if it isn't a WebDAV URL."""
     found = _ADDRESS.fullmatch(address)
     below = found and mounts.split(found["path"])
     return _decoded(below[1]) if below else None
 
 
-# The cache helps, because an upload takes several requests for the same paths.
+# Cached because an upload makes several requests for the same paths.
 @lru_cache(64)
 def _decoded(path: str) -> Names:
-    """Return the names in a path. It is split first, so that %2F separates nothing."""
+    """Return a path's decoded segments. Split before decoding, so that %2F isn't treated as a separator."""
     parts = filter(None, path.encode("latin-1").split(b"/"))
     return tuple(paths.check_name(unquote_to_bytes(part).decode(errors="surrogateescape"), "path") for part in parts)

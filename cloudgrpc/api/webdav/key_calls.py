@@ -1,7 +1,7 @@
-"""Run requests that carry an access key as calls.
+"""Authenticate requests by access key, and run them like RPC calls.
 
-Cookies open nothing here. Another site cannot use a password that a browser remembers either: every method of WebDAV
-that changes something needs CORS, which is never granted.
+Cookies aren't accepted here. Other sites can't exploit a password saved in the browser either, because every WebDAV
+method that changes something requires CORS, which we never allow.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 def report_xml(_request: Request, error: CloudError) -> Response:
     response = replies.failure(error)
     if isinstance(error, BodyTooLarge | PeerSilent):
-        # The connection cannot be reused, because the rest of the body is not read.
+        # The rest of the body hasn't been read, so the connection can't be reused.
         response.headers["Connection"] = "close"
     return response
 
@@ -51,16 +51,18 @@ class KeyCalls:
     access_keys: AccessKeys
 
     def route(self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: Report = report_xml) -> Route:
-        """Return a route for holders of a key. A parameter `{user}` in the path must name the key's account.
+        """Return a route that requires an access key.
 
-        `rpc`, such as FileService/ListFiles, decides about read-only keys and drives, and is the name in metrics.
+        If the path has a `{user}` parameter, it must match the key's account. `rpc`, such as FileService/ListFiles,
+        determines whether the request is allowed with a read-only key or on a read-only server, and is the name used in
+        metrics.
         """
         return Route(path, KeyCall(self, endpoint, rpc, report), methods=[verb])
 
 
 @dataclass(frozen=True)
 class KeyCall:
-    """An ASGI app that checks the key and runs one endpoint."""
+    """An ASGI app that checks the access key and runs a single endpoint."""
 
     keys: KeyCalls
     endpoint: KeyEndpoint
@@ -74,7 +76,8 @@ class KeyCall:
     async def _respond(self, request: Request) -> Response:
         """Check the access key and run the endpoint.
 
-        If a device's upload is refused for a lasting reason, the file is recorded as missing from that device's backup.
+        If a device's upload is rejected with a non-transient error, record the file as missing from that device's
+        backup.
         """
         caller = await self.keys.accounts.key_holder(headers.key_of(request))
         if caller.key and caller.key.is_read_only and is_change(self.rpc):
@@ -89,14 +92,14 @@ class KeyCall:
                 await self.keys.access_keys.note_refused(caller, name, error)
             raise
         except Missing:
-            # Android gives a photo up if it cannot create its folder. So if creating one would be refused now, `admit`
-            # raises that refusal in place of the 404.
+            # Android gives up on a photo if it can't create the photo's folder. So if creating a folder would be
+            # rejected right now, let `admit` raise that error instead of returning 404.
             if request.method == "HEAD" and request.scope["path"].endswith("/") and headers.is_android(request):
                 await self.keys.calls.admit(request, "FileService/CreateFolder")
             raise
 
     def _uploaded_name(self, request: Request, error: CloudError) -> str:
-        """Return the name of the file that a refused request brought, or "" if it is no upload or has none."""
+        """Return the file name of a rejected upload, or "" if the request isn't an upload or has no file name."""
         if self.rpc == "FileService/UploadFile":
             path = request.scope["path"]
         elif self.rpc.startswith("UploadService/"):

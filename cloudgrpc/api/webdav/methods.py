@@ -1,4 +1,4 @@
-"""Translate each method of WebDAV into an action, and its result into a response."""
+"""WebDAV method handlers, which translate each request into an action and its result into a response."""
 
 from __future__ import annotations
 
@@ -49,12 +49,12 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# The XML of a request must arrive within this time.
+# The timeout for receiving a request's XML body.
 BODY_S = 30.0
 
 ENTRIES_PER_WRITE = 100
 
-# While checksums are computed, a line break is sent this often, so that the client keeps waiting.
+# The interval between the newlines that stop the client from timing out while checksums are computed.
 KEEP_ALIVE_S = 2.0
 
 FOLDER_TEXT = "This is a WebDAV folder. Open this URL in a file manager or another WebDAV client.\n"
@@ -66,7 +66,7 @@ def capabilities(*, has_locks: bool = True) -> Response:
 
 
 class Methods:
-    """`public_url`: as in [web]."""
+    """Handlers for the WebDAV methods. `public_url` is the [web] setting."""
 
     def __init__(
         self,
@@ -91,7 +91,7 @@ class Methods:
 
     async def options(self, request: Request, dav: DavRequest) -> Response:
         key = dav.person.key
-        # If the server offers no locks, Finder mounts the drive read-only.
+        # Finder mounts the drive read-only if the server doesn't advertise lock support.
         return capabilities(has_locks=not (key and key.is_read_only))
 
     async def get(self, request: Request, dav: DavRequest) -> Response:
@@ -101,7 +101,7 @@ class Methods:
         return await self._files.answer(request, opened, etags(opened.file, dav), modified_s(opened.file, dav))
 
     async def _folder(self, request: Request, dav: DavRequest) -> Response:
-        """Return a folder as an archive if the client asks for one, and else a text for people."""
+        """Return a folder as an archive if the client requests one, or else a short explanatory message."""
         kind = _ARCHIVE.fullmatch(request.query_params.get("accept") or request.headers.get("accept", ""))
         if kind is None:
             return conditional.from_memory(request, FOLDER_TEXT.encode(), {**replies.HEADERS, "Content-Type": TEXT})
@@ -113,18 +113,19 @@ class Methods:
         return conditional.generated(request, archive)
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
-        # A partial upload is refused, because the part would replace the whole file.
+        # Reject partial uploads, because the part would replace the whole file.
         if "content-range" in request.headers:
             raise InvalidField(field="Content-Range", reason="isn't supported; upload the whole file instead")
         file = incoming(request, dav, headers.size_of(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
-            # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.
+            # This is Finder reserving a file name. When it really writes a file, even an empty one, it always holds a
+            # lock.
             etag, is_new = await self._resources.reserve(dav, file.mime_type)
             return Response(status_code=201 if is_new else 204, headers={"ETag": etag})
         return await self.stored(dav, file, *await self._uploads.put(dav, file))
 
     async def stored(self, dav: DavRequest, file: Incoming, answer: Answer, is_new: bool) -> Response:
-        """Answer for a file that came whole or in parts."""
+        """Return the response for a completed upload, whether the file was sent whole or in parts."""
         accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
         etag = etag_of(answer.digest)
         if dav.has_app_prefix:
@@ -151,24 +152,25 @@ class Methods:
     async def move(self, request: Request, dav: DavRequest) -> Response:
         to = headers.destination_of(request, self._public_url)
         if dav.is_by_app and "overwrite" not in request.headers:
-            # The desktop app believes that the name is free, so it must not replace anything.
+            # The desktop app assumes that the name is unused, so the move must not overwrite anything.
             to = replace(to, may_replace=False)
         return await self._arrived(replace(dav, names=to.names), has_replaced=await self._resources.move(dav, to))
 
     async def _arrived(self, dav: DavRequest, *, has_replaced: bool) -> Response:
-        """Answer for an entry that was copied or moved to this path."""
+        """Return the response for an entry that was copied or moved to this path."""
         response = Response(status_code=204 if has_replaced else 201)
         if dav.has_app_prefix:
-            # Another request may have taken the entry away.
+            # Another request may have removed the entry in the meantime.
             with suppress(Missing):
                 written = await self._resources.written(dav.person, await self._resources.id_at(dav))
                 response.headers.update(_id_header(dav, written))
         return response
 
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
-        """Answer PROPFIND with the properties of an entry, and for a folder with depth 1 those of its members.
+        """Return an entry's properties and, for a folder at depth 1, the properties of its members.
 
-        The answer is streamed if it lists members or lacks checksums, which may take long to compute.
+        The response is streamed if it lists members or needs checksums to be computed, which can be slow.
+
         Raises: DepthInfinite for a folder with infinite depth.
         """
         depth = headers.depth_of(request, "0", "1", INFINITY)
@@ -179,7 +181,7 @@ class Methods:
         has_members = depth != "0" and not isinstance(resource.entry, File)
         lacks_checksums = has_checksums and not resource.checksums
         if not (has_members or lacks_checksums):
-            # A stranger who may not get the picture still sees the other properties.
+            # A visitor who isn't allowed to download the image can still see its other properties.
             with suppress(*REFUSALS):
                 resource = await self._measured(dav, resource, wanted)
             return replies.multistatus(await self.describe(dav, [resource], wanted))
@@ -204,13 +206,16 @@ class Methods:
         return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
 
     async def describe(self, dav: DavRequest, resources: Sequence[Resource], wanted: bodies.Wanted) -> str:
-        """Return the part of a multistatus for these resources."""
+        """Return the multistatus `response` elements for these resources."""
         if dav.has_app_prefix:
             await self._resources.add_extras(dav.person, resources, properties.extras_in(wanted))
         return "".join(properties.describe(dav, one, wanted) for one in resources)
 
     async def _measured(self, dav: DavRequest, resource: Resource, wanted: bodies.Wanted) -> Resource:
-        """Read a new picture now. After a lost reply, Android knows its own upload only by width and height."""
+        """Return the resource with its dimensions if they were requested, processing a new image immediately.
+
+        If the response to an upload is lost, Android can only recognise its own upload by the width and height.
+        """
         file = resource.entry
         if not (isinstance(file, File) and dav.has_app_prefix and app_properties.DIMENSIONS in wanted.names):
             return resource
@@ -223,7 +228,7 @@ class Methods:
         return resource
 
     async def _size_for_android(self, dav: DavRequest, file: File) -> None:
-        """Set the width and height of a picture as they are stored, before the picture is turned upright."""
+        """Set an image's width and height to the stored values, before it's rotated upright."""
         if file.media and file.media.is_transposed:
             file.media = replace(file.media, width=file.media.height, height=file.media.width)
             return
@@ -237,7 +242,7 @@ class Methods:
             file.media = replace(media, width=width, height=height)
 
     async def _add_checksums(self, dav: DavRequest, resources: Sequence[Resource], write: Write) -> None:
-        """Give each file its checksums. Computing them can take longer than a client waits in silence."""
+        """Add checksums to each file, keeping the connection alive so that the client doesn't time out."""
         files = [(one.entry.version_id, one) for one in resources if isinstance(one.entry, File)]
         if not files:
             return
@@ -246,14 +251,14 @@ class Methods:
             one.checksums = found[version_id]
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
-        """Change all properties of the request or none, and answer with a status for each.
+        """Apply all the requested property changes or none of them, and return a status for each.
 
-        If one is refused, the others get 424 (Failed Dependency). Dead properties are those that a client stores
-        freely.
+        If one change is rejected, the others get 424 (Failed Dependency). Dead properties are arbitrary values stored
+        by clients.
         """
         changes = bodies.changes_in(await xml_of(request))
         patch = properties.patch_of(dav, changes)
-        # The empty patch is still applied, so that the errors of locks and permissions are reported.
+        # Apply the patch even if it's empty, so that lock and permission errors are still reported.
         allowed = properties.Patch() if patch.refused else patch
         try:
             await self._resources.patch(dav, allowed.dead, allowed.modified_ns, allowed.is_favourite)
@@ -268,7 +273,7 @@ class Methods:
         )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
-        """Lock a path, which creates the file if the name is free. A LOCK without a body refreshes an existing lock."""
+        """Lock a path, creating the file if it doesn't exist. A LOCK without a body refreshes an existing lock."""
         body = await xml_of(request)
         seconds = headers.timeout_of(request)
         if not body:
@@ -286,7 +291,7 @@ class Methods:
 
 
 def incoming(request: Request, dav: DavRequest, size_bytes: int | None) -> Incoming:
-    """Return what the request says about a file that it sends whole, or whose parts it joins."""
+    """Describe the file that this request uploads, either whole or by joining its parts."""
     read = RequestBody(request).read_unbroken
     return Incoming(size_bytes, _kind(dav), headers.attributes_of(request), read, stated_checksums(request))
 
@@ -296,7 +301,7 @@ def _id_header(dav: DavRequest, written: Written) -> dict[str, str]:
 
 
 async def _keeping_alive(work: Awaitable[T], write: Write) -> T:
-    """Return the result of the work, and send line breaks until then."""
+    """Await `work` and return its result, sending newlines in the meantime to keep the connection alive."""
     task = asyncio.ensure_future(work)
     try:
         while not (await asyncio.wait({task}, timeout=KEEP_ALIVE_S))[0]:
@@ -315,5 +320,5 @@ def _is_finder(request: Request) -> bool:
 
 
 def _kind(dav: DavRequest) -> str:
-    """Return the MIME type by the name, because file managers send none or a wrong one."""
+    """Guess the MIME type from the file name, because file managers omit it or send the wrong one."""
     return type_by_name(dav.names[-1] if dav.names else "")

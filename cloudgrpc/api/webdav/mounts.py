@@ -1,4 +1,4 @@
-"""Tell the prefixes apart under which the same files are served: /dav, and those that the sync apps expect."""
+"""Recognise the URL prefixes that serve the same files: /dav, and the ones that the sync apps expect."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 DAV = "/dav"
-# The apps find albums below this path.
+# The path under which the apps look for albums.
 PHOTOS = "/remote.php/dav/photos"
 _PREFIX = re.compile(r"(?:/dav|/+remote\.php/+(?:webdav|dav/+files/(?P<user>[^/]*)))(?=/|\Z)")
 
 
 @dataclass(frozen=True)
 class Mount:
-    """`root`: the prefix as it stands in addresses. `user`: the account that it names, or ""."""
+    """A WebDAV URL prefix. `root` is the prefix as it appears in URLs, and `user` is the account named in it, or ""."""
 
     root: str
     user: str = ""
@@ -37,10 +37,10 @@ def files_of(user: str) -> Mount:
     return Mount(f"/remote.php/dav/files/{user}".rstrip("/"), unquote(user))
 
 
-# The cache helps, because each request asks several times.
+# Cached because this is called several times per request.
 @lru_cache(256)
 def split(path: str) -> tuple[Mount, str] | None:
-    """Return the mount of an encoded path and the rest of the path, or None if it is under none."""
+    """Split a URL-encoded path into its mount and the remainder. Return None if no mount matches."""
     found = _PREFIX.match(path)
     if found is None:
         return None
@@ -54,6 +54,9 @@ def mount_of(scope: Scope) -> Mount | None:
 
 
 def check_user(user: str, caller: Caller) -> None:
-    """Check the account in an address. With the key of another, an app would replace its files. Raises: Missing."""
+    """Check that the account in the URL is the caller's. Raises: Missing.
+
+    Otherwise, an app that was given another account's key would replace its files.
+    """
     if user.lower() not in {"", caller.account_id, caller.email}:
         raise Missing(what=f"The drive for {user[:100]}")

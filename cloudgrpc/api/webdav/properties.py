@@ -1,4 +1,4 @@
-"""Say which properties a file or folder has, and which of them a client may change."""
+"""Define the WebDAV properties of files and folders, and which of them clients can change."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
 CHECKSUMS = f"{OC}checksums"
-# Clients set the time of change with these.
+# The properties that clients use to set the modification time.
 TIMES = frozenset({"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"})
 PROTECTED = QUOTA | {
     *("{DAV:}resourcetype", "{DAV:}creationdate", "{DAV:}displayname", "{DAV:}lockdiscovery", "{DAV:}supportedlock"),
@@ -40,7 +40,10 @@ SUPPORTED_LOCKS = "".join(
 
 @dataclass
 class Patch:
-    """What a PROPPATCH changes. If it has `refused` properties, with their statuses, it must change nothing."""
+    """The changes in a PROPPATCH.
+
+    `refused` maps rejected properties to their HTTP statuses. If there are any, none of the changes may be applied.
+    """
 
     dead: dict[str, str | None] = field(default_factory=dict)
     modified_ns: int | None = None
@@ -49,9 +52,9 @@ class Patch:
 
 
 def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
-    """Sort the changes of a PROPPATCH into the time of change, the favourite mark, dead properties and refusals.
+    """Sort PROPPATCH changes into modification time, favourite flag, dead properties and rejections.
 
-    Dead properties are those that the server only stores for clients. A value of None removes a property.
+    Dead properties are those that the server simply stores for clients. A value of None removes a property.
     """
     patch = Patch()
     letters = 0
@@ -61,7 +64,8 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
             if patch.modified_ns is None:
                 patch.refused[name] = 409
         elif name == CHECKSUMS:
-            # Checksums are ignored. rclone repeats them with each new time, because ownCloud would forget them.
+            # Ignore checksums. rclone resends them whenever it sets the modification time, because ownCloud would
+            # otherwise drop them.
             continue
         elif dav.has_app_prefix and name == app_properties.FAVOURITE:
             patch.is_favourite = value is not None and (value.text or "").strip() in {"1", "true"}
@@ -70,7 +74,8 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
         elif value is None:
             patch.dead[name] = None
         else:
-            # Past the limit the whole patch is refused, so writing out thousands of further values would waste time.
+            # Once over the limit, the whole patch will be rejected, so don't waste time serialising thousands more
+            # values.
             xml = serialized(value) if letters <= MAX_BYTES else "too large"
             patch.dead[name] = xml
             letters += len(xml)
@@ -78,7 +83,7 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
 
 
 def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
-    """Return the part of PROPFIND's reply for one file or folder."""
+    """Return the PROPFIND `response` element for one file or folder."""
     found = []
     missing = []
     live = _LIVE
@@ -95,7 +100,8 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
         if xml:
             found.append(xml if wanted.has_values else replies.empty(name))
         elif not dav.is_by_android and (not wanted.is_all or name in wanted.names):
-            # Android gets no list of missing properties, because it needs none, and accepts no compression.
+            # Don't list missing properties for Android, which doesn't need them and doesn't accept compressed
+            # responses.
             missing.append(replies.empty(name))
     return replies.response(
         dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)
@@ -109,7 +115,10 @@ def extras_in(wanted: Wanted) -> Extras:
 
 
 def _checksums(resource: Resource) -> str:
-    """Return the property. One that a client stored under this name in an earlier release would be stale."""
+    """Return the `oc:checksums` property, or "" if there are no checksums.
+
+    Any value that a client stored under this name in an earlier release is ignored, because it would be stale.
+    """
     if not resource.checksums:
         return ""
     return f"<oc:checksums><oc:checksum>{resource.checksums}</oc:checksum></oc:checksums>"
@@ -119,7 +128,7 @@ def _created(resource: Resource, _dav: DavRequest) -> str:
     return strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(resource.entry.created_at // 10**6 if resource.entry else 0))
 
 
-# Each returns the content of a property as XML, or None for a resource without it.
+# Live properties. Each function returns the property's content as XML, or None if the resource doesn't have it.
 _LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
     "{DAV:}resourcetype": lambda one, _: "" if isinstance(one.entry, File) else "<d:collection/>",
     "{DAV:}displayname": lambda one, _: replies.text(one.names[-1]) if one.names else "",

@@ -1,4 +1,4 @@
-"""Write WebDAV's XML replies and errors. The app for iOS finds elements only by the prefixes of `PREFIXES`."""
+"""Build WebDAV XML responses and errors. The iOS app only recognises elements that use the prefixes in `PREFIXES`."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ HEADERS = {
     "Cache-Control": "no-store",
 }
 ALLOW = "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK"
-# Where WebDAV clients expect another status than the page. The most special class of an error counts.
+# Errors for which WebDAV clients expect a different status than the web app does. The most specific error class wins.
 STATUS: dict[type, int] = {
     **OWN_STATUS,
     errors.NameTaken: 405,
@@ -52,7 +52,7 @@ STATUS: dict[type, int] = {
     errors.TooManySlow: 429,
     errors.Limit: 507,
 }
-# The names that RFC 4918 and RFC 4331 have for some errors.
+# The precondition elements that RFC 4918 and RFC 4331 define for some errors.
 PRECONDITIONS: dict[type, str] = {
     errors.LockUnknown: "<d:lock-token-matches-request-uri/>",
     errors.QuotaExceeded: "<d:quota-not-exceeded/>",
@@ -72,7 +72,7 @@ def multistatus(responses: str) -> Response:
 
 
 def response(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
-    """Return the part of a multistatus for one path. `by_status`: the XML of properties."""
+    """Return the multistatus `response` element for one path. `by_status` maps statuses to property XML."""
     groups = {status: found for status, found in by_status.items() if found} or {200: []}
     parts = "".join(
         f"<d:propstat><d:prop>{''.join(found)}</d:prop>"
@@ -115,7 +115,10 @@ def headers_for(error: errors.CloudError, status: int) -> dict[str, str]:
 
 
 def failure(error: errors.CloudError, status: int = 0) -> Response:
-    """Return an error with its stable code. rclone and the apps show the elements `s:exception` and `s:message`."""
+    """Return an error response that includes the error's stable code.
+
+    rclone and the apps display the `s:exception` and `s:message` elements.
+    """
     status = status or status_of(error)
     xml = (
         f'<d:error xmlns:d="DAV:" xmlns:s="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
@@ -130,19 +133,19 @@ def text(value: str) -> str:
 
 
 def legal(value: str) -> str:
-    """Replace the characters that XML forbids. A single one would make a whole list unreadable."""
+    """Replace characters that aren't allowed in XML. Just one would make a whole listing unparseable."""
     return _NOT_IN_XML.sub("\N{REPLACEMENT CHARACTER}", value)
 
 
 def tag(name: str) -> str:
-    """Return a name with the prefix of its namespace, or "" if a multistatus declares none for it."""
+    """Return a name with its namespace prefix, or "" if the multistatus doesn't declare that namespace."""
     space, brace, local = name.rpartition("}")
     return f"{PREFIXES[space + brace]}:{local}" if space + brace in PREFIXES else ""
 
 
 @lru_cache(maxsize=4096)
 def empty(name: str) -> str:
-    """Return an element without content."""
+    """Return the XML for an empty element."""
     return f"<{tag(name)}/>" if tag(name) else tostring(Element(name), encoding="unicode")
 
 

@@ -1,4 +1,4 @@
-"""Carry the time of change, the mode and the target of a link between this computer and the drive."""
+"""Transfer modification times, modes and symlink targets between this computer and the drive."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes
 
 
 def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
-    """Return the time, mode and link target that a download gives to an entry on this computer.
+    """Return the modification time, mode and symlink target to apply to a downloaded entry.
 
-    The time is rounded down to what this system can store, and Windows gets no mode. The umask applies to a mode that
-    another person chose (`is_foreign`), so that this person cannot make a local file more open than usual.
+    The time is rounded down to this system's precision, and the mode is dropped on Windows. The umask is applied to a
+    mode set by someone else (`is_foreign`), so they can't give a local file broader permissions than usual.
     """
     stored = stored_attributes(entry)
     if stored.modified_ns:
@@ -64,7 +64,7 @@ def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None)
 
 
 def is_in_drive(entry: pb.FileEntry | pb.FolderEntry | None, local: Attributes) -> bool:
-    """Return whether an entry has this time and mode, or would get them in a download."""
+    """Return whether an entry's time and mode match `local`, either as stored or as downloaded."""
     return any(local.over(there) == there for there in (stored_attributes(entry), drive_attributes(entry)))
 
 
@@ -72,14 +72,15 @@ def _umask() -> int:
     with suppress(OSError), Path("/proc/self/status").open("rb") as status:
         if found := re.search(rb"^Umask:\s*([0-7]+)", status.read(), re.MULTILINE):
             return int(found[1], 8)
-    # Elsewhere it can be read only by changing it. Files that other threads create meanwhile become private.
+    # Without /proc, the umask can only be read by changing it. Any files that other threads create in the meantime will
+    # be private.
     with _UMASK_LOCK:
         os.umask(umask := os.umask(0o077))
     return umask
 
 
 def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
-    """Return the attributes of a download. If the drive knows no mode, a replaced file passes on its own."""
+    """Return the attributes for a download. If no mode is stored, keep that of the file being replaced."""
     attributes = drive_attributes(info)
     if attributes.mode is None:
         with suppress(OSError):
@@ -95,12 +96,12 @@ def message_of(attributes: Attributes) -> pb.FileAttributes:
 
 
 def is_kept_link(target: str, depth: int) -> bool:
-    """Return whether a link is transferred. `depth`: 0 if it lies directly in the folder that a person named."""
+    """Return whether a symlink should be transferred. `depth` is 0 directly inside the folder the user chose."""
     return not link_fault(target) and stays_inside(target, depth)
 
 
 def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[int], None] = lambda _: None) -> bool:
-    """Return whether `path` is the same link or has the same content as a file of the drive. No link is followed."""
+    """Return whether `path` has the same content or symlink target as a stored file. Doesn't follow symlinks."""
     try:
         target = os.readlink(path)  # noqa: PTH115 - Path would tidy the target
     except OSError:
@@ -110,17 +111,17 @@ def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[in
 
 
 def restore(what: Path | int, attributes: Attributes) -> None:
-    """Give a path or an open file a time and a mode, as far as its file system allows. No link is followed."""
+    """Set the time and mode of a path or file descriptor, where supported. Doesn't follow symlinks."""
     is_open = isinstance(what, int)
     with suppress(OSError, OverflowError):
         state = os.stat(what, follow_symlinks=is_open)  # noqa: PTH116 - may be a descriptor
         if attributes.mode is not None and not stat.S_ISLNK(state.st_mode):
             mode = attributes.mode
             if stat.S_ISDIR(state.st_mode):
-                # The next download must be able to write there. Setgid and the sticky bit are a local matter.
+                # Keep the folder writable for the next download, and preserve the local setgid and sticky bits.
                 mode |= stat.S_IRWXU | (stat.S_IMODE(state.st_mode) & ~MODE_BITS)
             if (mode ^ state.st_mode) & MODE_BITS:
-                # FAT has no modes, but the time must still be set there.
+                # FAT doesn't support modes, but the time must still be set.
                 with suppress(OSError):
                     os.chmod(what, mode)  # noqa: PTH101 - may be a descriptor
         if attributes.modified_ns is not None and attributes.modified_ns != state.st_mtime_ns:
@@ -128,10 +129,11 @@ def restore(what: Path | int, attributes: Attributes) -> None:
 
 
 def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: Attributes) -> None:
-    """Give a file or folder of the drive a time and a mode, unless it has them or the gateway is too old for that.
+    """Set the time and mode of a stored file or folder, unless they match or the gateway is too old.
 
-    A file must still have the version in `entry`, so that a newer content does not get the old content's time.
-    Raises: VersionMoved, and whatever else the gateway refuses.
+    A file must still be at the version in `entry`, so that newer content doesn't get the old content's time.
+
+    Raises: VersionMoved, and any other error from the gateway.
     """
     if is_in_drive(entry, wanted):
         return
@@ -146,13 +148,14 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, want
 
 
 def keeps_attributes(session: Session) -> bool:
-    """Ask whether the gateway keeps attributes. An older one would store a link as a text file."""
-    # This request names no file, so it changes nothing.
+    """Return whether the gateway supports attributes. Older gateways would store a symlink as a text file."""
+    # This request doesn't specify a file, so it changes nothing.
     request = pb.SetAttributesRequest(session_token=session.token)
     try:
         session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
     except CloudError as error:
-        # These errors mean that no answer came. Any refusal but NotOffered proves that the gateway knows the call.
+        # These errors mean there was no response. Any rejection other than NotOffered proves that the gateway supports
+        # the RPC.
         if isinstance(error, AWAY_OR_SLOW):
             raise
         return not isinstance(error, NotOffered)

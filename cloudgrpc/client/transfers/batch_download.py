@@ -1,6 +1,7 @@
-"""Download small files in batches: one call fetches dozens, and they are flushed together before they get their names.
+"""Download small files in batches.
 
-A file that does not succeed here is left to a download of its own, which resumes, retries and reports the reason.
+One request fetches dozens of files, which are flushed together and then renamed into place. Any file that fails here
+falls back to an individual download, which resumes, retries and reports the error.
 """
 
 from __future__ import annotations
@@ -30,24 +31,24 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.partial_file import PartialFile
     from cloudgrpc.client.transfers.retries import Calls
 
-# Only this many batches have their files open at once, because macOS allows a process 256 descriptors.
+# Maximum number of batches with open files, because macOS limits a process to 256 file descriptors.
 WRITERS = 2
 
 
 class BatchDownloads:
-    """Downloads batches of small files. Safe to use from several threads."""
+    """Downloads batches of small files. Thread-safe."""
 
     def __init__(self, session: Session, calls: Calls) -> None:
         self._session = session
         self._calls = calls
-        # Batches are impossible with an older gateway, and on a line that is too slow.
+        # Set to False if the gateway is too old for batches or the connection is too slow.
         self._is_possible = True
         self._writers = threading.Semaphore(WRITERS)
-        # One thread at a time creates files. Threads that alternate at every system call only slow each other down.
+        # Create files in one thread at a time. Threads that switch at every system call only slow each other down.
         self._creating = threading.Lock()
 
     def run(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
-        """Write each file to its path. An outcome of None means that the file needs a download of its own."""
+        """Download each file to its path. A result of None means the file must be downloaded individually."""
         if not files or not self._is_possible:
             return [None] * len(files)
         try:
@@ -55,7 +56,7 @@ class BatchDownloads:
         except CloudError as error:
             if isinstance(error, NotOffered | CallTooSlow):
                 self._is_possible = False
-            # A hopeless error, such as an ended session, would also fail each separate download.
+            # A fatal error, such as an expired session, would also make each individual download fail.
             return [error if isinstance(error, HOPELESS) else None] * len(files)
         written: dict[Path, Downloaded] = {}
         with self._writers, suppress(OSError, LocalFile):
@@ -63,9 +64,9 @@ class BatchDownloads:
         return [written.get(path) for _, path in files]
 
     def _fetch(self, files: Sequence[pb.FileEntry]) -> dict[str, pb.DownloadedFile]:
-        """Fetch the contents in one call, and return them by file ID. The reply may lack some of the files.
+        """Fetch the files in one request and return them by file ID. The response may omit some files.
 
-        `under_way` registers the call, so that Ctrl-C can cancel it.
+        The request is registered with `self._calls` so that Ctrl-C can cancel it.
         """
         if self._calls.limit:
             self._calls.limit.wait_in_turns(sum(file.file_size for file in files))
@@ -78,10 +79,10 @@ class BatchDownloads:
                 raise self._session.gateway.error_of(failure) from failure
 
     def _write(self, files: dict[Path, pb.DownloadedFile]) -> dict[Path, Downloaded]:
-        """Write the files as hidden partial files, flush them together, and only then give them their names.
+        """Write hidden partial files, flush them together, and only then rename them into place.
 
-        So a power cut leaves no incomplete file under a real name. A file with a wrong path or checksum is missing
-        from the result.
+        This ensures that a power cut never leaves an incomplete file under its final name. Files with an invalid path
+        or a wrong checksum are omitted from the result.
         """
         with ExitStack() as stack:
             with self._creating:
@@ -91,7 +92,7 @@ class BatchDownloads:
                 for path, part in parts.items():
                     part.rename(path)
                 stack.close()
-        # Each folder is flushed once, which makes the renames durable.
+        # Flush each folder once to make the renames durable.
         for path in {path.parts[:-1]: path for path in parts}.values():
             flush_folder(path.parent)
         return {
@@ -101,9 +102,11 @@ class BatchDownloads:
 
 
 def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> PartialFile | None:
-    """Write a fetched file into a hidden partial file beside `path`, which stays open until `stack` closes.
+    """Write a fetched file to a hidden partial file next to `path`, kept open until `stack` closes.
 
-    Return that file, or None if the path cannot be written or the checksum is wrong. Raises: OSError.
+    Returns the partial file, or None if the path isn't writable or the checksum doesn't match.
+
+    Raises: OSError.
     """
     info = file.info
     try:
@@ -111,7 +114,7 @@ def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> Parti
         part = stack.enter_context(part_of(path, file.file_id, info.version, is_private=attributes.mode is not None))
     except LocalFile:
         return None
-    # An earlier download has left bytes here. They are discarded, because the whole content is at hand.
+    # Discard any data left by an earlier download, since we already have the full content.
     if part.unread:
         part.start_over()
     part.write(memoryview(file.content))
@@ -127,6 +130,6 @@ def _flush(parts: Sequence[PartialFile]) -> None:
         flush_all([part.handle for part in parts])
     except OSError:
         for part in parts:
-            # The files start over, because a second flush of the same bytes may report success without writing them.
+            # Start the file again, because a second flush of the same data may report success without writing it.
             part.start_over()
         raise

@@ -1,4 +1,4 @@
-"""Upload small files in batches: one call for dozens of files costs little more than one for a single file."""
+"""Upload small files in batches. A request for dozens of files costs little more than a request for one."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.file_source import Source
     from cloudgrpc.client.transfers.retries import Calls
 
-# This is enough for four concurrent batches of 1 MiB on a line of 128 kbit/s.
+# Long enough for four concurrent 1 MiB batches on a 128 kbit/s connection.
 TIMEOUT_S = 300.0
 
 
 @dataclass
 class Parcel:
-    """A small file that was read into memory. `outcome` is None until the gateway has answered."""
+    """A small file loaded into memory. `outcome` is None until the gateway responds."""
 
     path: Path
     message: pb.SmallFile
@@ -42,12 +42,12 @@ class Parcel:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether the file must be sent, for the first time or again."""
+        """Whether the file still needs to be sent or resent."""
         return self.outcome is None or isinstance(self.outcome, AWAY)
 
 
 def pack(source: Source, folder_id: str) -> Parcel | None:
-    """Read a small file. Return None if it has grown too large for a batch. Raises: LocalFile, FileChanged."""
+    """Read a small file, or return None if it has grown too large for a batch. Raises: LocalFile, FileChanged."""
     if source.size > rpc.SMALL_FILE_BYTES:
         return None
     try:
@@ -58,7 +58,7 @@ def pack(source: Source, folder_id: str) -> Parcel | None:
 
 
 class Batch:
-    """Uploads several small files in one call."""
+    """Uploads several small files in one request."""
 
     def __init__(self, session: Session, calls: Calls, parcels: Sequence[Parcel]) -> None:
         self._session = session
@@ -66,9 +66,9 @@ class Batch:
         self._parcels = parcels
 
     def run(self) -> None:
-        """Send the files until each has its outcome. Raises: NotOffered if the gateway is too old for batches."""
+        """Send the files until each has a result. Raises: NotOffered if the gateway is too old for batches."""
         try:
-            # The last argument measures progress: the retries start over whenever fewer files are waiting.
+            # The last argument measures progress: retries are reset whenever the number of pending files drops.
             self._calls.persistently(self._send, AWAY, lambda: -len(self._waiting()))
         except NotOffered:
             raise
@@ -80,13 +80,13 @@ class Batch:
         return [parcel for parcel in self._parcels if parcel.is_waiting]
 
     def _send(self) -> None:
-        """Send all waiting files once.
+        """Send all pending files once.
 
-        Raises: the error of the whole call, or that of the first file that must be sent again.
+        Raises: the error for the whole request, or the error for the first file that must be resent.
         """
         sent = self._waiting()
         if self._calls.limit:
-            # Waiting for the bandwidth limit piece by piece lets other transfers pass meanwhile.
+            # Wait for the bandwidth limit in small steps, so other transfers can make progress in between.
             self._calls.limit.wait_in_turns(sum(parcel.size for parcel in sent))
         request = pb.UploadFilesRequest(session_token=self._session.token, files=[parcel.message for parcel in sent])
         future = self._session.gateway.files.UploadFiles.future(request, timeout=TIMEOUT_S)
@@ -96,17 +96,16 @@ class Batch:
             except grpc.RpcError as failure:
                 raise self._session.gateway.error_of(failure) from failure
         if len(reply.outcomes) != len(sent):
-            # `told` creates the error with this message instead of its usual one.
             raise Internal.told("The gateway didn't return a result for every file.")
         for parcel, outcome in zip(sent, reply.outcomes, strict=True):
             parcel.outcome = self._outcome_of(parcel, outcome)
         for parcel in sent:
-            # These errors mean that a server is unavailable for now, so a retry may succeed.
+            # These errors mean that a server is temporarily unavailable, so a retry may succeed.
             if isinstance(parcel.outcome, AWAY):
                 raise parcel.outcome
 
     def _outcome_of(self, parcel: Parcel, outcome: pb.UploadOutcome) -> Uploaded | CloudError:
-        """Return what the gateway stored for one file, or its error. A checksum that differs is an error too."""
+        """Return the upload result or error for one file. A checksum mismatch counts as an error."""
         if outcome.error_code:
             address = self._session.gateway.address
             return rpc.reported_error(outcome.error_code, outcome.status, outcome.message, address, outcome.facts)

@@ -1,4 +1,4 @@
-"""Keep a dictionary in the user's cache folder. A file that cannot be read or written counts as empty."""
+"""Store a dictionary in the user's cache folder. A file that can't be read or written is treated as empty."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class CacheFile(Generic[Value]):
     def __init__(self, topic: str, key: bytes, kind: type[Value]) -> None:
         self.content: dict[str, Value] = {}
         self._path: Path | None = None
-        # A user without a home folder causes RuntimeError.
+        # RuntimeError is raised if the user has no home folder.
         with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):
             self._path = cache_folder() / topic / f"{blake3(key).hexdigest(16)}.json"
             self.content = msgspec.json.decode(self._path.read_bytes(), type=dict[str, kind])  # type: ignore[valid-type]

@@ -1,4 +1,4 @@
-"""Let the gateway copy a content that the account has already, instead of sending it."""
+"""Avoid uploading content that the account already has by asking the gateway to copy it."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 VARIABLE = "CLOUDGRPC_DEDUPLICATE"
 
-# Sending a smaller file takes less time than the two calls that would avoid it.
+# Uploading a smaller file is faster than the two requests needed to avoid the upload.
 MIN_BYTES = 32 << 10
 
 
 class Deduplication:
-    """Safe to use from several threads."""
+    """Finds and copies existing content on the server. Thread-safe."""
 
     def __init__(self, session: Session, calls: Calls) -> None:
         self._session = session
@@ -31,10 +31,10 @@ class Deduplication:
         self._is_on = os.environ.get(VARIABLE) != "0"
 
     def find(self, files: Sequence[tuple[pb.FileMetadata, str]]) -> list[bool]:
-        """Return for each file and digest whether the drive has that content.
+        """Return, for each (file, checksum) pair, whether the drive already has that content.
 
-        The digest "" asks whether any content has the file's size, so that the caller need not hash a file in vain. A
-        file below MIN_BYTES gets False without a question.
+        An empty checksum checks for any content of the same size, so the caller can avoid hashing a file unnecessarily.
+        Files smaller than `MIN_BYTES` return False without querying the gateway.
         """
         asked = {
             place: pb.LocalContent(size=file.file_size, modified_ns=file.attributes.modified_ns, checksum=checksum)
@@ -45,7 +45,10 @@ class Deduplication:
         return [found.get(place, False) for place in range(len(files))]
 
     def copy(self, file: pb.FileMetadata, checksum: str) -> Uploaded | None:
-        """Store a file from the drive's own content. Return None if it must be sent. Raises: as its upload would."""
+        """Create a file from content already in the drive, or return None if it has to be uploaded.
+
+        Raises: the same errors as uploading the file.
+        """
         request = pb.CopyContentRequest(session_token=self._session.token, metadata=file, checksum=checksum)
         gateway = self._session.gateway
         reply = self._calls.persistently(lambda: gateway.call(gateway.uploads.CopyContent, request), AWAY)
@@ -59,6 +62,6 @@ class Deduplication:
         try:
             return self._calls.persistently(lambda: gateway.call(gateway.uploads.FindContents, request), AWAY).found
         except NotOffered:
-            # An older gateway lacks this RPC.
+            # Older gateways don't have this RPC.
             self._is_on = False
             return []

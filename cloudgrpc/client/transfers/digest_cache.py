@@ -1,7 +1,8 @@
-"""Remember the digests of a synced folder's files, so that the next sync need not read them again.
+"""Cache the digests of the files in a synced folder, so the next sync doesn't have to read them again.
 
-Size and modification time do not identify a content: files can swap names, and programs can set the time. So a digest
-is bound to the inode and its change time, too, which no program can set. A lost or damaged cache costs only time.
+Size and modification time aren't enough to identify content: files can swap names, and programs can set the
+modification time. Each digest is therefore also tied to the inode and its change time (ctime), which no program can
+set. A lost or corrupt cache only costs time.
 """
 
 from __future__ import annotations
@@ -16,16 +17,18 @@ from cloudgrpc.system import files
 if TYPE_CHECKING:
     from pathlib import Path
 
-# A second write within one tick of the file system's clock leaves no trace, so a file that young is not remembered.
+# A second write within one tick of the file system clock can't be detected, so files changed this recently aren't
+# cached.
 TICK_NS = 20_000_000
-# FAT and some network file systems have coarse times, and neither lasting inodes nor a change time of their own.
+# FAT and some network file systems have coarse timestamps, no stable inodes and no separate change time.
 COARSE_NS = 10_000_000
 
 
 def stamp_of(path: Path, state: os.stat_result, *, is_own_write: bool = False) -> str:
-    """Return a text that changes whenever the file does, or "" if its state cannot promise that.
+    """Return a token that changes whenever the file does, or "" if that can't be guaranteed.
 
-    `state` must be fresh. `is_own_write`: this process has just set the file's time, which any write would change.
+    `state` must be up to date. `is_own_write`: this process has just set the file's modification time, so any later
+    write would change it.
     """
     changed_ns = files.changed_ns(path, state)
     is_young = abs(time.time_ns() - changed_ns) < TICK_NS
@@ -35,14 +38,14 @@ def stamp_of(path: Path, state: os.stat_result, *, is_own_write: bool = False) -
 
 
 class DigestCache:
-    """The digests of one local folder's files by their stamps. Safe to use from several threads."""
+    """The digests of the files in one local folder, keyed by change token. Thread-safe."""
 
     def __init__(self, folder: Path) -> None:
         self._file = CacheFile("digests", os.fsencode(os.path.realpath(folder)), str)
         self._current: dict[str, str] = {}
 
     def get(self, stamp: str) -> str:
-        """Return the digest of the file with this stamp, or "" if it is not known."""
+        """Return the digest of the file with this change token, or "" if it isn't cached."""
         checksum = self._current.get(stamp) or self._file.content.get(stamp, "")
         self.put(stamp, checksum)
         return checksum
@@ -52,5 +55,5 @@ class DigestCache:
             self._current[stamp] = checksum
 
     def save(self) -> None:
-        """Write the digests that were used or added, and forget the others."""
+        """Save the digests that were used or added, and discard the rest."""
         self._file.save(self._current.copy())

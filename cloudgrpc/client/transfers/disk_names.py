@@ -1,8 +1,8 @@
-"""Decide which names of the drive a local folder cannot hold.
+"""Work out which remote file names can't be stored in a local folder.
 
-The drive allows nearly every name, and tells "a" from "A". On Windows, `..\\x` or `C:x` would lead out of the folder,
-and there and on most Macs one of two names would replace the other's file. The disk itself is asked, because a stick
-with FAT behaves like Windows on Linux, too. That happens only when a name is in doubt.
+The server is case-sensitive and allows almost any name. On Windows, `..\\x` or `C:x` would escape the folder. On
+Windows and most Macs, files named "a" and "A" would overwrite each other. We probe the file system itself, because a
+FAT-formatted USB stick behaves like Windows even on Linux. The probe only runs when a name might be a problem.
 """
 
 from __future__ import annotations
@@ -26,24 +26,27 @@ if TYPE_CHECKING:
 FORBIDDEN = re.compile(r'[\\:*?"<>|]')
 DEVICE = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
 
-# HFS+, the file system of older Macs, ignores these characters in names.
+# Characters that HFS+, the file system on older Macs, ignores in names.
 UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
 
-# The name of a partial file is about this much longer than that of its file.
+# Roughly how much longer a partial file's name is than the final name.
 PART_LETTERS = 20
 
 NO_LINKS = "symlinks aren't supported on Windows"
 
 
 def folded(name: str) -> str:
-    """Return one form for all names that a disk which ignores case and the encoding of accents may take for equal."""
+    """Normalise a name so that it matches any name a case-insensitive disk might treat as the same.
+
+    Different Unicode encodings of the same accent also match.
+    """
     if name.isascii():
         return name.lower()
     return unicodedata.normalize("NFD", UNSEEN.sub("", unicodedata.normalize("NFD", name)).upper().casefold())
 
 
 def windows_fault(name: str) -> str:
-    """Return why the disks of Windows cannot hold a name, or ""."""
+    """Return the reason a name is invalid on Windows file systems, or "" if it's valid."""
     if found := FORBIDDEN.search(name):
         return f"names on this disk can't contain {found[0]}"
     if name.endswith((".", " ")):
@@ -59,15 +62,19 @@ def names_in(folder: Path) -> list[str]:
 
 
 class DiskFolder:
-    """A local folder, which need not exist yet. Each fault completes the words "was skipped, because"."""
+    """A local folder, which may not exist yet.
+
+    Each reason that its methods return completes the phrase "was skipped because".
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
 
     def faults(self, names: Collection[str], present: Iterable[str]) -> dict[str, str]:
-        """Return those of `names` that cannot be written beside each other and the `present` ones, with the reasons.
+        """Return the `names` that can't be written alongside each other and `present`, with reasons.
 
-        Of several names that the disk cannot tell apart, the present one wins, or else the first in Unicode's order.
+        If the disk can't tell several names apart, the one that already exists wins. Failing that, the first in Unicode
+        order wins.
         """
         present_keys = {name_key(name) for name in present}
         new_names = [name for name in names if name_key(name) not in present_keys]
@@ -87,10 +94,10 @@ class DiskFolder:
         return faults
 
     def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
-        """Return those `missing` names that this disk could not hold, each with the reason.
+        """Return the `missing` names that this disk couldn't have stored, each with the reason.
 
-        `names` are all names in the drive's folder, and `missing` those that the local folder lacks. A sync must not
-        take such an absence for a deletion.
+        `names` lists everything in the remote folder, and `missing` lists the names that aren't in the local folder. A
+        sync must not mistake an unstorable name for a deleted file.
         """
         counts = Counter(map(folded, names))
         excuses = {}
@@ -103,34 +110,34 @@ class DiskFolder:
         return excuses
 
     def fault_beside_present(self, name: str) -> str:
-        """Do as `faults` for one name, but list the folder only if it has the name in several spellings."""
-        # Only ASCII letters are swapped, because few disks take "ß" for "SS".
+        """Check a single name like `faults`, listing the folder only if the name exists in another case."""
+        # Only swap ASCII letters, because few file systems treat "ß" and "SS" as the same.
         swapped = name.encode().swapcase().decode()
         is_doubtful = not windows_fault(name) and os.path.lexists(self._path / swapped)
         return self.faults([name], names_in(self._path) if is_doubtful else ()).get(name, "")
 
     def fault(self, name: str) -> str:
-        """Return why the folder cannot hold a name, whatever else it contains, or ""."""
-        # macOS stores other letters in place of the forbidden ones, also on FAT.
+        """Return the reason a name can't be stored here regardless of other files, or "" if it can."""
+        # macOS substitutes other characters for the forbidden ones, even on FAT.
         fault = "" if sys.platform == "darwin" else windows_fault(name)
         if fault and (sys.platform == "win32" or self.ignores_case):
             return fault
-        # The folder's cached value is a cheap first check, before the exact path is measured.
+        # Use the folder's cached value as a cheap first check before measuring the exact path.
         if self._spare_length - len(os.fsencode(name)) <= PART_LETTERS and (
             files.spare_length(self._path / name) < PART_LETTERS
         ):
             return "its path would be too long on this computer"
-        # Windows gives files second names such as PROGRA~1, and writing to one would replace that file.
+        # Windows gives files short aliases such as PROGRA~1. Writing to an alias would overwrite that file.
         if "~" in name and files.is_short_name(self._path / name):
             return "its name is already used as another file's short name on this disk"
         return ""
 
     @cached_property
     def ignores_case(self) -> bool:
-        """Whether the disk takes "a" and "A" for one name, tested in the nearest folder that exists.
+        """Whether the file system is case-insensitive, as tested in the nearest existing folder.
 
-        The test looks up an existing name with its case swapped. Without a suitable name it creates a temporary file,
-        and if that fails it assumes the platform's default.
+        The test looks up an existing name with its case swapped. If there's no suitable name, it creates a temporary
+        file. If that fails too, it assumes the platform's default.
         """
         folder = next((each for each in (self._path, *self._path.parents) if os.path.isdir(each)), self._path)  # noqa: PTH112 - Path raises without permission
         present = set(names_in(folder))
@@ -139,7 +146,7 @@ class DiskFolder:
             if name.isascii() and other != name and os.path.lexists(folder / name):
                 return other not in present and os.path.lexists(folder / other)
         with suppress(OSError):
-            # An upload skips a file with such a name.
+            # Uploads skip files with names like this.
             probe = folder / f".case.{os.urandom(4).hex()}.part"
             probe.touch(exist_ok=False)
             try:

@@ -1,4 +1,4 @@
-"""Decide what a transfer of folders leaves out on request. Patterns are written as in a .gitignore file."""
+"""Exclude files from folder transfers, using patterns in .gitignore syntax."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ IGNORE_FILE = ".cloudgrpcignore"
 
 
 class Excludes:
-    """Patterns for paths below a folder. The last one that matches decides."""
+    """Exclude patterns for paths inside a folder. The last matching pattern wins."""
 
     def __init__(self, patterns: Sequence[str] = ()) -> None:
         """Raises: UsageWrong for an invalid pattern."""
         self._patterns = patterns
         self._spec = None
         if patterns:
-            # This import is late, so that most transfers need not wait for it.
+            # Imported lazily, because most transfers don't need it and shouldn't wait for it.
             from pathspec import GitIgnoreSpec
 
             try:
@@ -38,13 +38,16 @@ class Excludes:
         return self._spec is not None
 
     def within(self, folder: Path) -> Excludes:
-        """Return the patterns of a local folder's ignore file, followed by these. Raises: LocalFile, UsageWrong."""
+        """Return the patterns from a local folder's ignore file, followed by this object's patterns.
+
+        Raises: LocalFile, UsageWrong.
+        """
         path = folder / IGNORE_FILE
         is_there = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
         return Excludes([*read_patterns(path), *self._patterns]) if is_there else self
 
     def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:
-        """Return whether `path`, which lies below the folder `top`, is left out."""
+        """Return whether `path`, which is inside the folder `top`, is excluded."""
         if self._spec is None:
             return False
         relative = name_key(path.relative_to(top).as_posix())
@@ -55,7 +58,7 @@ NOTHING = Excludes()
 
 
 def read_patterns(path: Path) -> list[str]:
-    """Return the lines of a file with patterns. Raises: LocalFile."""
+    """Return the lines of a pattern file. Raises: LocalFile."""
     try:
         return text_files.read(path).splitlines()
     except (OSError, ValueError) as error:

@@ -1,8 +1,7 @@
-"""Download one file, resume the download after interruptions, and verify the whole content.
+"""Download a single file, resuming after interruptions, and verify its content.
 
-After a lost connection, only the rest of the same version is requested. If an earlier process left a part of the file,
-that part is hashed first. If the digest of the whole content is then wrong, the file is downloaded again from the
-beginning.
+After a lost connection, only the rest of the same version is requested. If an earlier process left a partial file, its
+bytes are hashed first. If the final checksum then doesn't match, the download restarts from the beginning.
 """
 
 from __future__ import annotations
@@ -37,13 +36,14 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.rate_limit import RateLimit
     from cloudgrpc.client.transfers.retries import Calls
 
-# A range has a minimum size, because the gateway reads a whole chunk for each range.
+# Ranges have a minimum size because the gateway reads a whole chunk for each one.
 MIN_RANGE_BYTES = 64 << 10
 
-# A line is quick if a chunk takes less. Slower ones gain nothing from the nodes, which deliver only whole chunks.
+# A connection counts as fast if a chunk arrives within this time. Slower connections gain nothing from direct
+# downloads, because nodes only deliver whole chunks.
 QUICK_S = 0.5
 
-# After a larger download than this, the partial files of other versions are deleted.
+# After a download larger than this, leftover partial files from other versions are deleted.
 LITTER_BYTES = 8 << 20
 
 
@@ -55,15 +55,15 @@ class Downloaded:
     checksum: str
     size: int
     version: int
-    # An earlier process had left this many bytes, which were not transferred again.
+    # The number of bytes reused from an earlier process instead of being downloaded again.
     kept_bytes: int
 
 
 class Reader:
-    """Reads one file of the drive. The first answer determines the version, and later reads continue with it."""
+    """Reads one remote file. The first response pins the version for all later reads."""
 
     def __init__(self, session: Session, calls: Calls, file_id: str, version: int) -> None:
-        """Prepare to read a file; this sends nothing yet. `version`: 0 for the newest."""
+        """Set up the reader without sending any requests. A `version` of 0 means the latest."""
         self.file_id = file_id
         self.version = version
         self._session = session
@@ -73,14 +73,16 @@ class Reader:
     def stream(
         self, offset: int, length: int | None = None, *, piece_bytes: int = PIECE_BYTES
     ) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
-        """Open the file's content from byte `offset` on. Yield the file's details and an iterator over its bytes.
+        """Open the file at byte `offset`, and yield its details and an iterator over its bytes.
 
-        A large part may come straight from the nodes: the gateway sets `suits_direct` if that is possible, and then
-        sends no content if the client `prefers_direct`. With a rate limit, all bytes come through the gateway in
-        small ranges.
+        Large ranges may be downloaded directly from the nodes. The gateway sets `suits_direct` when that's possible,
+        and then sends no content if the client set `prefers_direct`. With a rate limit, everything comes through the
+        gateway in small ranges.
 
-        Each piece is valid until the next one is requested. `piece_bytes`: the length of those from nodes. `length`:
-        how many bytes to read; None for all. Raises: what the gateway reports, also during the iteration.
+        Each piece is only valid until the next one is requested. `piece_bytes` is the size of pieces that come from
+        nodes. `length` is the number of bytes to read, or None to read to the end.
+
+        Raises: any error from the gateway, including during iteration.
         """
         limit = self._calls.limit
         if limit is None:
@@ -102,11 +104,11 @@ class Reader:
     def _by_best_way(
         self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack, piece_bytes: int
     ) -> Generator[memoryview]:
-        """Yield the bytes that the gateway relays, and switch to the nodes once they are known to be faster.
+        """Yield bytes from the gateway, switching to the nodes once they're known to be faster.
 
-        The switch happens at a chunk border, if a chunk has arrived quickly, some nodes are reachable (`reach.share`)
-        and enough bytes are left. Closing `call` ends the gateway's stream. What the nodes cannot deliver comes
-        through the gateway again.
+        The switch happens at a chunk boundary, provided that a chunk has arrived quickly, some nodes are reachable
+        (`reach.share`) and enough bytes remain. Closing `call` ends the gateway's stream. Anything the nodes can't
+        deliver falls back to the gateway.
         """
         reach = self._session.gateway.node_reach
         token = self._session.token
@@ -124,7 +126,7 @@ class Reader:
                     break
         call.close()
         if at < end:
-            # Imported here, because encryption would slow down the start of every command.
+            # Imported lazily, because loading the encryption code would slow down every command's startup.
             from cloudgrpc.client.transfers.direct.download import DirectDownload
 
             reach.explore(token, wait=True)
@@ -138,7 +140,10 @@ class Reader:
             yield from pieces
 
     def _paced(self, start: int, end: int, limit: RateLimit) -> Generator[memoryview]:
-        """Request about a second's bytes at a time. Reading one stream slowly would let gRPC fetch megabytes ahead."""
+        """Yield bytes at the rate limit by requesting about one second's worth at a time.
+
+        Simply reading one stream slowly wouldn't work, because gRPC would fetch megabytes ahead.
+        """
         step = max(limit.bytes_s, MIN_RANGE_BYTES)
         for offset in range(start, end, step):
             length = min(step, end - offset)
@@ -149,10 +154,10 @@ class Reader:
     def _call(
         self, offset: int, length: int | None, *, prefers_direct: bool = False
     ) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
-        """Start a download from the gateway, and yield the file's details and an iterator over the bytes.
+        """Start a download from the gateway, and yield the file's details and an iterator over its bytes.
 
-        The reply fixes `self.version`, so that later calls read the same content. `prefers_direct`: the gateway sends
-        only the details if the nodes can serve this part.
+        The response pins `self.version` so that later requests read the same content. With `prefers_direct`, the
+        gateway sends only the details if the nodes can serve this range.
         """
         request = pb.DownloadFileRequest(
             session_token=self._session.token,
@@ -172,7 +177,7 @@ class Reader:
                 raise self._session.gateway.error_of(failure) from failure
 
     def info(self) -> pb.FileInfo:
-        """Return the file's details without its content. Raises: what the gateway reports."""
+        """Return the file's details without its content. Raises: any error from the gateway."""
 
         def ask() -> pb.FileInfo:
             with self.stream(0, 0) as (info, _):
@@ -182,13 +187,13 @@ class Reader:
 
 
 class FileDownload:
-    """A download into a file, which appears under its name only when every byte was verified."""
+    """A download to a local file, which only gets its final name once every byte has been verified."""
 
     def __init__(self, reader: Reader, calls: Calls, target: Path, is_exact: bool, meter: Meter) -> None:
-        """Prepare a download; this sends nothing yet.
+        """Set up the download without sending any requests.
 
-        `target`: the file to write. If this is a folder and `is_exact` is false, the file is created in it, under the
-        name that it has in the drive.
+        `target` is the file to write. If it's a folder and `is_exact` is false, the file is created inside it under its
+        remote name.
         """
         self._reader = reader
         self._calls = calls
@@ -197,18 +202,18 @@ class FileDownload:
         self._meter = meter
         self._part: PartialFile | None = None
         self._attributes = NO_ATTRIBUTES
-        # An earlier process has left this many bytes.
+        # The number of bytes left by an earlier process.
         self._resumed_bytes = 0
 
     @property
     def kept_bytes(self) -> int:
-        """How many bytes the next download of this version need not transfer again."""
+        """The number of bytes that a later download of this version can reuse."""
         return self._present_bytes if self._part and self._part.is_lasting else 0
 
     def run(self) -> Downloaded:
-        """Download the file and return what was written.
+        """Download the file and return the result.
 
-        Raises: LocalFile, ContentDiffers, what the gateway refuses; InvalidField for a name that could lead out of the
+        Raises: LocalFile, ContentDiffers, any error from the gateway; InvalidField for a name that could escape the
         folder.
         """
         with ExitStack() as stack:
@@ -221,32 +226,32 @@ class FileDownload:
                     resumed_bytes = self._resumed_bytes
                     self._resumed_bytes = 0
                     self._start_over()
-                    # The bytes that an earlier process left may be the damaged ones, so such a download gets one
-                    # fresh attempt.
+                    # The damage may be in the bytes left by an earlier process, so a resumed download is retried once
+                    # from scratch.
                     if not resumed_bytes or isinstance(error, Missing):
                         raise
 
     @property
     def _present_bytes(self) -> int:
-        """How many bytes are on this computer, whether they were hashed yet or not."""
+        """The number of bytes in the partial file, including any that haven't been hashed yet."""
         return self._part.size + self._part.unread if self._part else 0
 
     def _resume(self, stack: ExitStack) -> Downloaded:
-        """Request the bytes that are still missing, and finish the download. `stack` keeps the partial file open."""
+        """Request the missing bytes and finish the download. `stack` keeps the partial file open."""
         with self._reader.stream(self._present_bytes, piece_bytes=CHUNK_BYTES) as (info, pieces):
             path = destination(self._target, None if self._is_exact else info.filename)
             part = self._part or self._open_part(stack, path, info)
             if not part.unread:
                 return self._receive(part, info, pieces, path)
-        # Only the gateway's answer tells which partial file to continue. The stream is closed before its bytes are
-        # hashed.
+        # We only know which partial file to resume once the gateway responds. Hash its existing bytes after closing the
+        # stream.
         part.read_again(self._meter.kept)
         return self._resume(stack)
 
     def _open_part(self, stack: ExitStack, path: Path, info: pb.FileInfo) -> PartialFile:
-        """Open and lock the partial file of this version, and note how many bytes an earlier process left in it."""
+        """Open and lock this version's partial file, and record how many bytes it already contains."""
         self._attributes = attributes_for(path, info)
-        # A file that will get its own mode stays private until then, because that mode may be strict.
+        # Keep the file private until its own mode is applied, because that mode may be restrictive.
         is_private = self._attributes.mode is not None
         part = stack.enter_context(part_of(path, self._reader.file_id, info.version, is_private=is_private))
         self._part = part
@@ -258,8 +263,9 @@ class FileDownload:
     def _receive(self, part: PartialFile, info: pb.FileInfo, pieces: Iterator[memoryview], path: Path) -> Downloaded:
         """Append the pieces to the partial file, verify its size and checksum, and rename it to `path`.
 
-        After a large download, `forget_others` deletes the partial files that other versions have left. Raises:
-        ContentDiffers.
+        After a large download, `forget_others` deletes partial files left over from other versions.
+
+        Raises: ContentDiffers.
         """
         if info.offset != part.size:
             raise ContentDiffers(name=info.filename)
@@ -283,18 +289,19 @@ class FileDownload:
 
 @dataclass(frozen=True)
 class Extent:
-    """A part of a file: `length` bytes from byte `start` on."""
+    """A byte range of a file: `length` bytes starting at `start`."""
 
     start: int = 0
-    # With None, the part reaches to the end of the file.
+    # None means up to the end of the file.
     length: int | None = None
 
 
 def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter: Meter) -> pb.FileInfo:
     """Write a file's bytes to `out` as they arrive, and return the file's details.
 
-    A whole file is verified at its end, when its bytes are already written. A part of a file cannot be verified.
-    Raises: ContentDiffers, OSError, and whatever the gateway refuses.
+    A whole file is only verified at the end, after its bytes have been written. A partial range can't be verified.
+
+    Raises: ContentDiffers, OSError, any error from the gateway.
     """
     digest = blake3()
     done = 0
@@ -307,7 +314,7 @@ def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter:
             for piece in pieces:
                 if done + len(piece) > wanted:
                     raise ContentDiffers(name=info.filename)
-                # A piece in a reused buffer is copied, because `out` may keep what it gets.
+                # Copy pieces that are in a reused buffer, because `out` may keep a reference to them.
                 out.write(piece if piece.readonly else bytes(piece))
                 digest.update(piece)
                 done += len(piece)

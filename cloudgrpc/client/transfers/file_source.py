@@ -1,7 +1,8 @@
-"""Read a local file for an upload: hash it, and cut it into messages.
+"""Read a local file for upload, hashing it and splitting it into messages.
 
-Each byte is hashed once and in order, even if some parts are sent twice or not at all. A resumed upload also reads and
-hashes the parts that the gateway already has. Only the digest of the whole content proves that it is the same file.
+Each byte is hashed exactly once and in order, even if some parts are sent twice or not at all. A resumed upload also
+reads and hashes the parts that the gateway already has, because only the checksum of the whole content proves that it's
+the same file.
 """
 
 from __future__ import annotations
@@ -34,52 +35,57 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.rate_limit import RateLimit
 
-    # This function receives the number of further bytes. The number is negative for bytes that must be sent again.
+    # Called with the number of additional bytes, which is negative for bytes that have to be resent.
     OnProgress = Callable[[int], None]
-    # This function receives a file that has grown, and how many of its bytes were read.
+    # Called with the path of a file that has grown, and the number of bytes that were read from it.
     OnGrown = Callable[[Path, int], None]
 
-# Larger uploads than this can be resumed. Smaller ones are quickly sent again.
+# Uploads larger than this are resumable. Smaller ones are quick enough to resend.
 LONG_BYTES = 8 << 20
 
-# An append changes a file's time first, and its size up to this much later.
+# An append updates a file's modification time first. Its size can lag behind by up to this long.
 APPEND_S = 0.1
 
 FIRST_PIECE_BYTES = 256 << 10
 MIN_PIECE_BYTES = 64 << 10
-# If a message takes less than QUICK_S to send, the next one is larger. If it takes more than SLOW_S, the next one is
-# smaller.
+# The message size grows if a message takes less than QUICK_S to send, and shrinks if it takes more than SLOW_S.
 QUICK_S = 0.1
 SLOW_S = 1.0
 
 
 class Source:
-    """A file as it was when it was opened. Safe to use from several threads."""
+    """A file to upload, as it was when it was opened. Thread-safe."""
 
     def __init__(self, path: Path, handle: int, on_grown: OnGrown | None = None) -> None:
-        """With `on_grown`, other programs may append to the file. Without it, the file must not change at all."""
+        """Wrap an open file.
+
+        If `on_grown` is given, other programs may append to the file. Otherwise it must not change at all.
+        """
         self.path = path
-        # The file gets this name in the drive.
+        # The name to upload the file under.
         self.name = path.name
-        # If this is set, the upload fails instead of adding a version to a file of that name.
+        # If set, the upload fails instead of adding a version to an existing file with the same name.
         self.is_new = False
         self._on_grown = on_grown
         self.state = os.fstat(handle)
         self.attributes = local_attributes(self.state)
-        # This many bytes were hashed, counted from the beginning.
+        # The number of bytes hashed so far, from the start of the file.
         self.hashed = 0
         self._handle = handle
         self._digest = blake3()
-        # The lock is needed, because an abandoned stream may still be reading when the next one begins.
+        # An aborted stream may still be reading when the next one starts.
         self._lock = threading.Lock()
 
     @property
     def size(self) -> int:
-        """The file's size in bytes, as it was when the file was opened."""
+        """The file's size in bytes when it was opened."""
         return self.state.st_size
 
     def metadata(self, folder_id: str) -> pb.FileMetadata:
-        """Describe a new upload of the file into a folder. Raises: LocalFile if the drive cannot keep its name."""
+        """Build the metadata for a new upload of this file into a folder.
+
+        Raises: LocalFile if the name isn't valid on the server.
+        """
         return pb.FileMetadata(
             filename=check_local_name(self.path, self.name),
             file_size=self.size,
@@ -91,7 +97,7 @@ class Source:
         )
 
     def read(self, start: int, buffer: memoryview) -> None:
-        """Fill `buffer` with the file's bytes from `start` on, and hash those that follow the hashed part.
+        """Fill `buffer` from offset `start`, and hash any new bytes that continue the hashed prefix.
 
         Raises: FileChanged, OSError.
         """
@@ -100,18 +106,19 @@ class Source:
             if start <= self.hashed:
                 self._digest.update(buffer[self.hashed - start :])
                 self.hashed = max(self.hashed, start + len(buffer))
-            # A short upload is complete with its last byte. A long one is checked before it is finished.
+            # A small upload completes as soon as its last byte is sent, so check it now. A large upload is checked just
+            # before it's finalised.
             if self._on_grown and start + len(buffer) == self.size <= LONG_BYTES:
                 self.check_unchanged()
 
     def part(self, start: int, length: int) -> memoryview:
-        """Do as `read`, into new memory."""
+        """Read like `read`, but into a new buffer, and return that buffer."""
         buffer = memoryview(bytearray(length))
         self.read(start, buffer)
         return buffer
 
     def hash_until(self, end: int, on_hashed: OnProgress) -> None:
-        """Read and hash the file up to byte `end`, and pass the number of bytes of each step to `on_hashed`.
+        """Read and hash the file up to offset `end`, calling `on_hashed` with the size of each read.
 
         Raises: FileChanged, LocalFile.
         """
@@ -126,11 +133,14 @@ class Source:
 
     @property
     def checksum(self) -> str:
-        """The digest of the bytes that were hashed so far, as "blake3:<hex>"."""
+        """The checksum of the bytes hashed so far, as "blake3:<hex>"."""
         return f"blake3:{self._digest.hexdigest()}"
 
     def whole_checksum(self, on_read: OnProgress = lambda _: None) -> str:
-        """Read the content once more, apart from the upload, and return its digest. Raises: FileChanged, LocalFile."""
+        """Read the whole file separately from the upload, and return its checksum.
+
+        Raises: FileChanged, LocalFile.
+        """
         digest = blake3()
         buffer = memoryview(bytearray(min(CHUNK_BYTES, self.size)))
         for start in range(0, self.size, CHUNK_BYTES):
@@ -144,24 +154,32 @@ class Source:
         return f"blake3:{digest.hexdigest()}"
 
     def fingerprint(self, folder_id: str) -> str:
-        """Return the key by which an unfinished upload of this content into a folder is recognized."""
+        """Return the key that identifies an unfinished upload of this content into a folder."""
         return fingerprint(self.path, self.state, folder_id, self.name)
 
     def check_unchanged(self) -> None:
-        """Check, after everything was read, that the file had this content at one moment. Raises: FileChanged."""
+        """Check that the bytes read are a consistent snapshot of the file.
+
+        Call this after the whole file has been read.
+
+        Raises: FileChanged.
+        """
         if self._check_for_change() and self._on_grown:
-            # A database grows as well, but unlike a log it also changes what was already read.
+            # A database grows too, but unlike a log it also modifies bytes that we've already read.
             if self.whole_checksum() != self.checksum:
                 raise FileChanged(path=self.path)
             self._on_grown(self.path, self.size)
 
     def is_as_opened(self) -> bool:
-        """Return whether the file's size and time are still those of its opening."""
+        """Return whether the file still has the size and modification time it had when it was opened."""
         state = os.fstat(self._handle)
         return (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns)
 
     def _check_for_change(self) -> bool:
-        """Raise FileChanged if the file has changed, unless it has only grown and may do so. Return whether it grew."""
+        """Return whether the file has grown.
+
+        Raises: FileChanged if it has changed in any other way, or if it has grown and that isn't allowed.
+        """
         state = os.fstat(self._handle)
         if (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns):
             return False
@@ -179,14 +197,14 @@ class Source:
             if not more:
                 break
             length += more
-        # Checked after each read, so that an upload never mixes old and new content.
+        # Check after every read, so that an upload never mixes old and new content.
         self._check_for_change()
         if length < len(buffer):
             raise FileChanged(path=self.path)
 
 
 class Spool(Source):
-    """A temporary copy of a content whose size is known only at its end, such as that of a pipe."""
+    """A temporary copy of content whose size isn't known in advance, such as input from a pipe."""
 
     def __init__(self, path: Path, handle: int, attributes: Attributes = NO_ATTRIBUTES) -> None:
         super().__init__(path, handle)
@@ -209,7 +227,7 @@ class Pieces:
         *,
         limit: RateLimit | None = None,
     ) -> None:
-        """Prepare to send the bytes from `start`, where a chunk begins, up to `end`."""
+        """Prepare to send the bytes from `start`, which must be a chunk boundary, to `end`."""
         self._source = source
         self._limit = limit
         self._at = start
@@ -217,21 +235,22 @@ class Pieces:
         self._end = end
         self._on_progress = on_progress
         self._chunk_bytes = chunk_bytes
-        # gRPC's thread shares this lock with the thread that waits for the answer.
+        # Shared between gRPC's thread and the thread that waits for the response.
         self._lock = threading.Lock()
         self._is_stopped = False
         self._piece_bytes = FIRST_PIECE_BYTES
         self.fault: CloudError | None = None
 
     def after(self, head: bytes) -> Iterator[bytes]:
-        """Yield `head`, then the content.
+        """Yield `head`, followed by the content.
 
-        A fault ends the iteration early and is kept in `fault`, because gRPC would only print an exception.
+        If an error occurs, iteration stops early and the error is saved in `fault`, because gRPC would only print a
+        raised exception.
         """
         yield head
         while self._at < self._end and not self._is_stopped:
-            # No message contains bytes of two chunks. Otherwise the gateway would have to keep a second message in
-            # memory for a chunk.
+            # Never let a message span two chunks, or the gateway would have to keep an extra message in memory per
+            # chunk.
             to_border = self._chunk_bytes - self._at % self._chunk_bytes
             length = min(self._piece_bytes, to_border, self._end - self._at)
             if self._limit:
@@ -252,21 +271,22 @@ class Pieces:
             self._adapt(time.monotonic() - started)
 
     def settle(self) -> None:
-        """Stop after a success. Report the bytes that the gateway did not need as progress, too."""
+        """Stop after a successful request, counting any bytes the gateway didn't need as progress."""
         with self._lock:
             self._is_stopped = True
             self._on_progress(self._end - self._at)
 
     def take_back(self) -> None:
-        """Stop after a failure. Take back the reported progress, because the next attempt sends these bytes again."""
+        """Stop after a failure and roll back the progress, because the next attempt resends these bytes."""
         with self._lock:
             self._is_stopped = True
             self._on_progress(self._start - self._at)
 
     def _adapt(self, took_s: float) -> None:
-        """Adapt the size of messages to the speed of the line.
+        """Adjust the message size to the connection speed.
 
-        Large messages cost least. On a slow line they would look like silence, and the progress bar would not move.
+        Large messages are the most efficient, but on a slow connection they would make the stream look idle and stall
+        the progress bar.
         """
         if took_s < QUICK_S:
             self._piece_bytes = min(self._piece_bytes * 2, CHUNK_BYTES)
@@ -276,10 +296,11 @@ class Pieces:
 
 @contextmanager
 def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
-    """Open a file for an upload. Raises: LocalFile.
+    """Open a file for upload. Raises: LocalFile.
 
-    A file that reports a false size, as those in /proc do, is first copied to a temporary file, because an upload
-    must announce its size. `on_grown`: if given, the file may grow meanwhile, and this function is then called.
+    An upload has to declare its size, so a file that reports the wrong size (as files in /proc do) is copied to a
+    temporary file first. If `on_grown` is given, the file may grow during the upload, and the callback is called if it
+    does.
     """
     with opened(path) as handle:
         source = Source(path, handle, on_grown)
@@ -292,7 +313,7 @@ def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
 
 @contextmanager
 def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATTRIBUTES) -> Iterator[Source]:
-    """Write a content into a temporary file, for an upload under the name of `path`. Raises: LocalFile."""
+    """Write `pieces` to a temporary file, to be uploaded under the name of `path`. Raises: LocalFile."""
     with ExitStack() as stack:
         try:
             import tempfile
@@ -309,7 +330,7 @@ def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATT
 
 
 def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
-    """Read a descriptor to its end. `path` names it in errors. Raises: LocalFile."""
+    """Yield the contents of a file descriptor until EOF. `path` is used in errors. Raises: LocalFile."""
     try:
         while piece := os.read(handle, FIRST_PIECE_BYTES):
             yield piece
@@ -318,7 +339,10 @@ def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
 
 
 def _is_size_true(handle: int, state: os.stat_result) -> bool:
-    """Return whether a file ends where its size says. Those in /proc and /sys do not, and they use no disk blocks."""
+    """Return whether a file's reported size matches its content.
+
+    Files in /proc and /sys report the wrong size, and they use no disk blocks.
+    """
     if sys.platform == "win32" or state.st_blocks:
         return True
     try:

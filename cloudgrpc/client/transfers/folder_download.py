@@ -1,8 +1,8 @@
-"""Download many files at once: whole folders, or several files in parallel.
+"""Download whole folders or several files in parallel.
 
-Nothing is written outside the folder that a person chose: names from the gateway must fit the disk, and links on this
-computer are not followed. Links from the drive are created last, and only if they stay within the downloaded folder.
-A file that cannot be downloaded is reported, and the others continue.
+Nothing is written outside the folder that the user chose: names from the gateway must be valid on the local disk, and
+local symlinks aren't followed. Remote symlinks are created last, and only if they point inside the downloaded folder.
+If a file can't be downloaded, it's reported and the others continue.
 """
 
 from __future__ import annotations
@@ -49,21 +49,21 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# Patterns see the paths of the drive, relative to this root.
+# Exclude patterns are matched against remote paths relative to this root.
 TOP = PurePosixPath()
 
 
 @dataclass
 class RemoteTree:
-    """Files and folders to download. Each folder comes after the folder that contains it."""
+    """Files and folders to download. Each folder is listed after its parent."""
 
-    # This is the folder that a person chose. It is None if the folders of all files exist.
+    # The folder that the user chose, or None if every file's folder already exists.
     top: Path | None = None
     folders: list[RemoteEntry] = field(default_factory=list)
     files: list[RemoteEntry] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
     excluded: list[RemoteEntry] = field(default_factory=list)
-    # `index` fills this with all entries, including those that need no download.
+    # All entries, including any that don't need downloading. Filled in by `index`.
     listed: dict[Path, RemoteEntry] = field(default_factory=dict)
 
     def index(self) -> Self:
@@ -71,10 +71,10 @@ class RemoteTree:
         return self
 
     def link_fault(self, entry: RemoteEntry) -> str:
-        """Return why an entry is a symbolic link that must not be created, or "".
+        """Return the reason a symlink must not be created, or "" if it's safe or the entry isn't a symlink.
 
-        A link must stay within the downloaded folder. One that another person made (`is_foreign`) must also lead to
-        something that is downloaded with it, which `hops` checks.
+        A symlink must point inside the downloaded folder. If someone else created it (`is_foreign`), its target must
+        also be part of the download, which `hops` checks.
         """
         if not entry.link_target:
             return ""
@@ -90,7 +90,7 @@ class RemoteTree:
         return sum(file.size for file in self.files)
 
     def behind_links(self) -> set[Path]:
-        """Return the folders whose local paths lead through a link. Nothing in them may be touched."""
+        """Return the folders whose local paths go through a link. Their contents must not be touched."""
         found: set[Path] = set()
         for path in (folder.path for folder in self.folders if folder.path != self.top):
             if path.parent in found or is_link(path):
@@ -99,10 +99,11 @@ class RemoteTree:
 
 
 def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, excludes: Excludes = NOTHING) -> RemoteTree:
-    """Collect files and folders, with all that they contain, for a download into one local folder.
+    """Recursively collect remote files and folders to download into one local folder.
 
-    The content of the root folder goes directly into `folder`.
-    Raises: UsageWrong if two have the same name, InvalidField for an invalid name, and what the gateway reports.
+    The contents of the root folder go directly into `folder`.
+
+    Raises: UsageWrong if two items have the same name, InvalidField for an invalid name, any error from the gateway.
     """
     tree = RemoteTree(top=folder)
     names: set[str] = set()
@@ -133,12 +134,13 @@ def walk(
     lists: ListCache | None = None,
     is_local: bool = True,
 ) -> None:
-    """Add `top` and everything below it to `found`. Raises: what the gateway reports.
+    """Add `top` and everything below it to `found`. Raises: any error from the gateway.
 
-    `path`: what `top` becomes. `is_new`: that does not exist, so nothing is compared, and a brief list is enough.
-    `is_local`: `path` is on this computer, so what its disk cannot hold becomes a failure.
+    `path` is the destination of `top`. `is_new` means that `path` doesn't exist, so there's nothing to compare and a
+    brief listing is enough. `is_local` means that `path` is on this computer, so names that its disk can't store are
+    recorded as failures.
 
-    `lists`: a sync's cache, which spares listing the folders that have not changed.
+    `lists` is a sync's cache, which avoids listing unchanged folders again.
     """
     waiting = [(RemoteEntry(top, path, depth=-1, is_different=is_new), TOP)]
     while waiting:
@@ -154,22 +156,26 @@ def walk(
 
 
 class TreeDownload:
-    """Downloads a RemoteTree with several threads."""
+    """Downloads a RemoteTree using several threads."""
 
     def __init__(self, transfers: Transfers, meter: Meter, is_keeping_times: bool = False) -> None:
-        """Prepare a download. `is_keeping_times`: a file without a time of change gets that of its upload."""
+        """Set up the download.
+
+        With `is_keeping_times`, a file that has no modification time gets its upload time instead.
+        """
         self._transfers = transfers
         self._meter = meter
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
         self._written: set[Path] = set()
-        # These are the checksums of the files that a sync has written, by `digest_cache.stamp_of`.
+        # Checksums of the files written by a sync, keyed by `digest_cache.stamp_of`.
         self.checksums: dict[str, str] = {}
 
     def run(self, found: RemoteTree) -> Outcome:
-        """Download everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised.
+        """Download everything and return the outcome, including all failures.
 
-        The order is folders, files, symbolic links, and last the folders' times, which each new entry would change.
+        Folders are created first, then files, then symlinks. Folder modification times are set last, because every new
+        entry would change them. Ctrl-C cancels all transfers and is re-raised.
         """
         for failure in found.failures:
             self._pool.failed(failure)
@@ -184,7 +190,7 @@ class TreeDownload:
         links = [file for file in files if file.link_target]
         hops = {link.path: foreign_links.hops(link, found.listed) for link in links}
         for _, level in groupby(sorted(links, key=lambda link: hops[link.path]), lambda link: hops[link.path]):
-            # Each link is created after the link that it leads to.
+            # If one symlink points to another, create the target first.
             self._pool.move(level, partial(self._make_link, found))
         for folder in found.folders:
             if folder.path not in missing:
@@ -192,7 +198,7 @@ class TreeDownload:
         return self._pool.outcome
 
     def _make_folders(self, found: RemoteTree) -> set[Path]:
-        """Create the local folders. Return those that could not be created, with all below them."""
+        """Create the local folders, and return any that couldn't be created, along with their subfolders."""
         missing: set[Path] = set()
         for folder in found.folders:
             if folder.path.parent in missing or self._pool.is_stopped:
@@ -208,19 +214,19 @@ class TreeDownload:
         return missing
 
     def _download(self, entry: RemoteEntry) -> bool:
-        """Download a file unless it is here already, and return whether it was transferred."""
+        """Download a file unless the local copy already matches, and return whether it was transferred."""
         if self._keep_existing(entry):
             return False
         self._finish(entry, self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True))
         return True
 
     def _make_link(self, found: RemoteTree, link: RemoteEntry) -> bool:
-        """Create a symbolic link if that is safe, and return False if it exists already. Raises: LocalFile."""
+        """Create a symlink if it's safe to. Return False if it already exists. Raises: LocalFile."""
         if self._keep_existing(link):
             return False
         if fault := found.link_fault(link):
             raise LocalFile(path=link.path, reason=fault)
-        # A link that another person made may lead only to something that this download has written.
+        # Someone else's symlink may only point to something that this download wrote.
         if link.is_foreign and not foreign_links.leads_to_download(link, found.listed, self._written):
             raise LocalFile(path=link.path, reason=STRAY)
         place_link(link.path, self._attributes_of(link))
@@ -229,10 +235,10 @@ class TreeDownload:
         return True
 
     def _download_batch(self, entries: Sequence[RemoteEntry]) -> list[bool | CloudError | None]:
-        """Download several small files in one call, and return one outcome for each.
+        """Download several small files in one request, and return an outcome for each.
 
-        True means transferred, and False that this computer had the content. None leaves the file to a download of
-        its own. An error means that the file has failed.
+        The outcome is True if the file was transferred, False if the local copy already matched, None if it has to be
+        downloaded separately, or an error if it failed.
         """
         outcomes: list[bool | CloudError | None] = [False] * len(entries)
         missing = {index: entry for index, entry in enumerate(entries) if not self._keep_existing(entry)}
@@ -245,7 +251,7 @@ class TreeDownload:
         return outcomes
 
     def _keep_existing(self, entry: RemoteEntry) -> bool:
-        """If this computer has the content already, update its time and mode and return True."""
+        """If the local file already matches, update its modification time and mode and return True."""
         if entry.is_different or not is_equal(entry.path, entry.file, self._meter.kept):
             return False
         restore(entry.path, self._attributes_of(entry))
@@ -259,7 +265,7 @@ class TreeDownload:
         self._meter.file_done()
 
     def _note_for_sync(self, entry: RemoteEntry, done: Downloaded) -> None:
-        """Give a downloaded file its time, and remember its digest, so that the next sync need not read the file."""
+        """Set a downloaded file's modification time, and record its checksum so the next sync needn't read it."""
         attributes = self._attributes_of(entry)
         if attributes != entry.attributes:
             restore(entry.path, attributes)
@@ -273,7 +279,7 @@ class TreeDownload:
 
 
 def with_time(file: pb.FileEntry) -> Attributes:
-    """Return a file's attributes. If it has no time of change, that of its upload takes the place."""
+    """Return a file's attributes, using its upload time if it has no modification time."""
     attributes = drive_attributes(file)
     if attributes.modified_ns is None:
         with suppress(ValueError):
@@ -282,15 +288,17 @@ def with_time(file: pb.FileEntry) -> Attributes:
 
 
 def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
-    """Create a local folder, and return whether it was missing. Raises: LocalFile if something else is there.
+    """Create a local folder, and return whether it was missing.
 
-    `is_chosen`: the user named this folder as the target, so it may be a link and its parents are created. A folder
-    with a `mode` is private until it gets that mode.
+    `is_chosen` means that the user named this folder as the target, so it may be a link and its parents are created
+    too. A folder with a `mode` stays private until that mode is applied.
+
+    Raises: LocalFile if something else is already at that path.
     """
     try:
         path.mkdir(0o777 if mode is None else 0o700, parents=is_chosen)
     except FileExistsError as error:
-        # Only the folder that a person chose may be a link.
+        # Only the folder that the user chose may be a link.
         if is_link(path) and not is_chosen:
             raise LocalFile(path=path, reason="is a symlink, and downloads don't follow symlinks") from error
         if not is_chosen and is_short_name(path):
@@ -305,10 +313,10 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
 
 
 def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: ListCache | None) -> list[RemoteEntry]:
-    """List a folder of the drive, and pair each entry with its local path. Add failures to `found`.
+    """List a remote folder and pair each entry with its local path. Failures are added to `found`.
 
-    `lists`: a sync's cache of unchanged folders. If the local folder does not exist yet (`is_different`), nothing in
-    it needs a comparison, so a brief list without checksums is enough.
+    `lists` is a sync's cache of unchanged folders. If the local folder doesn't exist yet (`is_different`), there's
+    nothing to compare, so a brief listing without checksums is enough.
     """
     by_name: dict[str, RemoteEntry] = {}
     is_new = folder.is_different
@@ -329,7 +337,7 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: 
 
 
 def _fitting(folder: Path, entries: list[RemoteEntry], found: RemoteTree) -> list[RemoteEntry]:
-    """Return the entries that a local folder can hold, and add a failure for each other one."""
+    """Return the entries that a local folder can store, and record a failure for each of the rest."""
     faults = DiskFolder(folder).faults([entry.place.name for entry in entries if entry.place.name], names_in(folder))
     unfit = (entry.place for entry in entries if entry.place.name in faults)
     found.failures += [NameUnfit(path=place.path, reason=faults[place.name]) for place in unfit]

@@ -1,6 +1,6 @@
-"""Upload many files at once: whole folders, or several paths in parallel.
+"""Upload whole folders or several paths in parallel.
 
-A file that cannot be uploaded is reported, and the others continue.
+If a file can't be uploaded, it's reported and the others continue.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 
 PAGE = 1000
 
-# Up to this many named files are looked up one by one, because their target folder may be huge.
+# The maximum number of files to look up by name instead of listing the target folder, which may be huge.
 FEW = 16
 
 
 class TreeUpload:
-    """Uploads a LocalTree with several threads."""
+    """Uploads a LocalTree using several threads."""
 
     def __init__(
         self,
@@ -49,9 +49,10 @@ class TreeUpload:
         *,
         is_skipping: bool = False,
     ) -> None:
-        """Prepare an upload.
+        """Set up the upload.
 
-        `unfinished`: earlier uploads to resume. `is_skipping`: do not send files that the drive already has.
+        `unfinished` contains earlier uploads to resume. With `is_skipping`, files that are already on the server aren't
+        sent.
         """
         self._session = session
         self._transfers = transfers
@@ -59,13 +60,16 @@ class TreeUpload:
         self._unfinished = unfinished
         self._is_skipping = is_skipping
         self._pool = WorkerPool(transfers)
-        # These are the checksums of the files that were sent.
+        # Checksums of the files that were sent.
         self.checksums: dict[LocalEntry, str] = {}
-        # These are the files that the drive has in each folder, by `name_key`.
+        # The files already on the server in each folder, keyed by `name_key`.
         self._existing_files: dict[LocalFolder, dict[str, pb.FileEntry]] = {}
 
     def run(self, found: LocalTree) -> Outcome:
-        """Upload everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised."""
+        """Upload everything and return the outcome, including all failures.
+
+        Ctrl-C cancels all transfers and is re-raised.
+        """
         for failure in found.failures:
             self._pool.failed(failure)
         missing = self._make_folders(found.folders)
@@ -76,7 +80,7 @@ class TreeUpload:
         return self._pool.outcome
 
     def _make_folders(self, folders: Iterable[LocalFolder]) -> set[LocalFolder]:
-        """Create the folders in the drive. Return those that could not be created, with all below them."""
+        """Create the remote folders, and return any that couldn't be created, along with their subfolders."""
         missing: set[LocalFolder] = set()
         for folder in folders:
             if folder.folder_id is not None:
@@ -92,7 +96,7 @@ class TreeUpload:
         return missing
 
     def _make_folder(self, folder: LocalFolder) -> str:
-        """Create a folder in the drive, or use the existing one with that name, and return its ID."""
+        """Create a remote folder, or reuse an existing one with the same name, and return its ID."""
         check_local_name(folder.path, folder.name)
         parent_id = (folder.parent and folder.parent.folder_id) or ""
         request = pb.CreateFolderRequest(
@@ -105,7 +109,7 @@ class TreeUpload:
             made = self._session.call(self._session.gateway.files.CreateFolder, request, is_repeatable=True).folder_id
         except NameTaken:
             return self._existing_folder(folder, parent_id)
-        # A new folder is empty, so it need not be listed.
+        # A new folder is empty, so there's no need to list it.
         self._existing_files[folder] = {}
         self._pool.outcome.folders += 1
         return made
@@ -118,10 +122,10 @@ class TreeUpload:
         return reply.folder.folder_id
 
     def _list_existing_files(self, files: Iterable[LocalEntry]) -> None:
-        """Look up what the drive has in the folders of these files, so that equal files need not be sent.
+        """Look up the existing remote files in the target folders, so that identical files can be skipped.
 
-        Folders that were just created are skipped. In the target folder itself, which has no parent here and may be
-        huge, a few files are looked up by name instead of listing it.
+        Newly created folders aren't listed. The top-level target folder (the one with no parent) may be huge, so if
+        only a few files are going there, they're looked up by name instead.
         """
         names: dict[LocalFolder, list[str]] = defaultdict(list)
         for file in files:
@@ -140,7 +144,7 @@ class TreeUpload:
                 self._pool.failed(error, folder.path)
 
     def _upload(self, file: LocalEntry) -> bool:
-        """Upload a file unless the drive has it already, and return whether it was transferred."""
+        """Upload a file unless the server already has it, and return whether it was transferred."""
         is_kept = self._keep_existing(file)
         if not is_kept:
             self.checksums[file] = self._send(file).checksum
@@ -155,10 +159,10 @@ class TreeUpload:
             return self._transfers.upload_source(source, folder_id, self._meter)
 
     def _upload_batch(self, files: Sequence[LocalEntry]) -> list[bool | CloudError | None]:
-        """Upload several small files in one call, and return one outcome for each.
+        """Upload several small files in one request, and return an outcome for each.
 
-        True means transferred, and False that the drive had the content. None leaves the file to an upload of its
-        own, as every symbolic link needs. An error means that the file has failed.
+        The outcome is True if the file was transferred, False if the server already had the content, None if it has to
+        be uploaded separately (as all symlinks do), or an error if it failed.
         """
         outcomes: dict[LocalEntry, bool | CloudError | None] = {}
         for file in files:
@@ -181,11 +185,11 @@ class TreeUpload:
         return [outcomes[file] for file in files]
 
     def _keep_existing(self, file: LocalEntry) -> bool:
-        """If the drive has this content already, update its time and mode and return True."""
+        """If the remote file already matches, update its modification time and mode and return True."""
         existing = self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
         if existing is None:
             return False
-        # A link that a person named stands for the file behind it.
+        # If the user named a symlink explicitly, use the file that it points to.
         path = file.path if file.attributes.link_target or file.folder.parent else file.path.resolve()
         if not is_equal(path, existing, self._meter.kept):
             return False
@@ -194,7 +198,7 @@ class TreeUpload:
 
 
 def existing_file(session: Session, folder_id: str, name: str) -> pb.FileEntry | None:
-    """Return the file with this name in a folder of the drive, or None."""
+    """Return the file with this name in a remote folder, or None."""
     try:
         reply = _resolve(session, folder_id, name)
     except Missing:

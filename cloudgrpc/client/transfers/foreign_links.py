@@ -1,7 +1,7 @@
-"""Decide which symbolic links of other people a download may create.
+"""Decide whether a download may create a symlink that someone else uploaded.
 
-Such a link could lead to a private file of this computer, which a later upload would then send. So it may lead only to
-what was downloaded with it.
+Such a symlink could point to a private file on this computer, which a later upload would then send. It's therefore only
+allowed to point to something that was downloaded with it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ MAX_HOPS = 40
 
 
 def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
-    """Return how many links lead from `link` to a listed file or folder, or 0 if it leads anywhere else."""
+    """Count the symlink hops from `link` to a listed file or folder. Return 0 if it leads anywhere else."""
     for count in range(1, MAX_HOPS):
         target = listed.get(_target_of(link)) if is_kept_link(link.link_target, link.depth) else None
         if target is None:
@@ -34,7 +34,7 @@ def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
 
 
 def leads_to_download(link: RemoteEntry, listed: Mapping[Path, RemoteEntry], written: set[Path]) -> bool:
-    """Return whether all that the link would lead to was just `written`, or equals what the drive has there."""
+    """Return whether everything reachable through the symlink was just `written` or matches the server."""
     waiting = [_target_of(link)]
     seen = set()
     while waiting:
@@ -55,7 +55,7 @@ def leads_to_download(link: RemoteEntry, listed: Mapping[Path, RemoteEntry], wri
 
 
 def _target_of(link: RemoteEntry) -> Path:
-    """Return where a link that stays within its download leads."""
+    """Return the target path of a symlink that points inside the downloaded folder."""
     path = link.path.parent
     for name in PurePosixPath(link.link_target).parts:
         path = path.parent if name == os.pardir else path / name

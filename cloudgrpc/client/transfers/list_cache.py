@@ -1,6 +1,6 @@
-"""Remember the lists of a synced folder of the drive, so that the next sync asks only for those that have changed.
+"""Cache the listings of a synced remote folder, so that the next sync only fetches the ones that changed.
 
-A folder's stamp changes with anything below it. A lost or damaged cache costs only time.
+A folder's change token changes whenever anything below it does. Losing or corrupting the cache only costs time.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 
 class ListCache:
-    """The lists of one folder and of the folders below it, by their stamps."""
+    """Cached listings of a folder and its subfolders, keyed by change token."""
 
     def __init__(self, places: Places, top: RemotePlace) -> None:
-        """Ask for the folder's stamp. Raises: Missing."""
+        """Fetch the folder's change token and load the cache. Raises: Missing."""
         self._places = places
         self._top = top
         self._folder = self._ask()
@@ -32,9 +32,12 @@ class ListCache:
         self._has_listed = False
 
     def children(self, folder: RemotePlace) -> list[RemotePlace]:
-        """Return what a folder contains, from the cache if its stamp is known. Raises: as `Places.pages`.
+        """Return a folder's contents, from the cache if its change token is known.
 
-        A subfolder's stamp comes from its parent's list. Only the lists in `_used` are saved for the next sync.
+        A subfolder's change token comes from its parent's listing. Only the listings in `_used` are saved for the next
+        sync.
+
+        Raises: the same errors as `Places.pages`.
         """
         stamp = self._folder.stamp if folder is self._top else (folder.folder or pb.FolderEntry()).stamp
         with suppress(KeyError, DecodeError):
@@ -43,7 +46,7 @@ class ListCache:
             return found
         self._has_listed = True
         found = [one for page in self._places.pages(folder, with_stamps=True) for one in page]
-        # An older gateway reports no stamps.
+        # Older gateways don't report change tokens.
         if stamp:
             files = [one.file for one in found if one.file]
             folders = [one.folder for one in found if one.folder]
@@ -53,7 +56,10 @@ class ListCache:
         return found
 
     def is_outdated(self) -> bool:
-        """Return whether the folder changed while it was listed, and take its new stamp. Raises: Missing."""
+        """Refresh the change token, and return whether the folder changed while it was being listed.
+
+        Raises: Missing.
+        """
         if not self._has_listed:
             return False
         before = self._folder.stamp
@@ -62,7 +68,7 @@ class ListCache:
         return self._folder.stamp != before
 
     def save(self) -> None:
-        """Write the lists that were used, and forget the others."""
+        """Save the listings that were used, and discard the rest."""
         self._file.save(self._used)
 
     def _ask(self) -> pb.FolderEntry:

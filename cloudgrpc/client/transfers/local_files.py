@@ -1,4 +1,4 @@
-"""Check local files for transfers: which can be read, where a download may write, and which names are valid."""
+"""Check local files for transfers: whether they're readable, where a download may write, and which names are valid."""
 
 from __future__ import annotations
 
@@ -39,9 +39,9 @@ def opened(path: Path) -> Iterator[int]:
 
 
 def checksum_of(path: Path, on_read: Callable[[int], None] = lambda _: None) -> str:
-    """Return a file's digest in the form that the drive uses, "blake3:<hex>".
+    """Return a file's checksum in the server's format, "blake3:<hex>".
 
-    `on_read` gets the number of bytes of each read. Raises: LocalFile.
+    `on_read` is called with the size of each read. Raises: LocalFile.
     """
     digest = blake3()
     with opened(path) as handle:
@@ -55,10 +55,10 @@ def checksum_of(path: Path, on_read: Callable[[int], None] = lambda _: None) -> 
 
 
 def has_content(path: Path, size: int, checksum: str, on_read: Callable[[int], None]) -> bool:
-    """Return whether the file at `path` exists and has this content.
+    """Return whether the file at `path` exists and has the given size and checksum.
 
-    `on_read` gets the number of bytes of each read. If the content differs, it then gets their sum as a negative
-    number.
+    `on_read` is called with the size of each read. If the content differs, it's then called with the negated total to
+    undo that progress.
     """
     read = 0
 
@@ -78,25 +78,25 @@ def has_content(path: Path, size: int, checksum: str, on_read: Callable[[int], N
 
 
 def fingerprint(path: Path, state: os.stat_result, folder_id: str, name: str) -> str:
-    """Return a key by which an unfinished upload is recognized after a restart.
+    """Return a key that identifies an unfinished upload across restarts.
 
-    It changes with the computer, the file, its size and time, and its destination in the drive.
+    The key depends on the computer, the file, its size and modification time, and its remote destination.
     """
     facts = [gethostname(), str(path.absolute()), state.st_size, state.st_mtime_ns, state.st_ino, folder_id, name]
     return blake3("\0".join(map(str, facts)).encode(errors="surrogateescape")).hexdigest()
 
 
 def destination(target: Path, name: str | None) -> Path:
-    """Return where to write a file that the gateway calls `name`. If `name` is None, that is exactly `target`.
+    """Return the local path for a file that the gateway calls `name`, or `target` if `name` is None.
 
-    Raises: LocalFile if nothing may be written there, InvalidField if the name is not a plain name.
+    Raises: LocalFile if the path can't be written to, InvalidField if `name` isn't a plain file name.
     """
     path = target
     if name is not None and target.is_dir():
         try:
             path = target / check_name(name, "filename")
         except InvalidField as error:
-            # A name such as "../x" must not lead out of the folder that the person chose.
+            # A name such as "../x" must not escape the folder that the user chose.
             reason = f"the gateway returned an invalid file name, {name!r}; specify an output name"
             raise InvalidField(field="filename", reason=reason) from error
         if fault := DiskFolder(target).fault_beside_present(name):
@@ -110,19 +110,19 @@ def destination(target: Path, name: str | None) -> Path:
 
 
 def mime_type(name: str) -> str:
-    """Return the MIME type by the name. Older gateways do not find it themselves."""
+    """Guess the MIME type from the file name, because older gateways don't detect it themselves."""
     return type_by_name(name)
 
 
 def check_local_name(path: Path, name: str) -> str:
-    """Return the name unchanged. Raises: LocalFile if the drive cannot store a file or folder with this name."""
+    """Return the name unchanged. Raises: LocalFile if it isn't a valid name on the server."""
     if fault := name_fault(name):
         raise LocalFile(path=path, reason=f"can't be uploaded; its name {fault}")
     return name
 
 
 def name_fault(name: str) -> str:
-    """Return why the drive cannot keep a local name, such as "is not UTF-8", or "" if it can."""
+    """Return the reason the server can't store a name, such as "isn't valid UTF-8", or "" if it can."""
     try:
         name.encode()
         check_name(name, "name")
@@ -134,22 +134,22 @@ def name_fault(name: str) -> str:
 
 
 def check_regular(mode: int, path: Path) -> None:
-    """Check the mode of a file, as in `os.stat_result`. Raises: LocalFile if it is not a regular file."""
+    """Check the `st_mode` of an `os.stat_result`. Raises: LocalFile if it isn't a regular file."""
     if not stat.S_ISREG(mode):
         raise LocalFile(path=path, reason="is a folder" if stat.S_ISDIR(mode) else "isn't a regular file")
 
 
 def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:
-    """Convert an error of the operating system to a LocalFile."""
+    """Convert an operating system error to a LocalFile error."""
     if files.is_in_use(error):
         return FileInUse(path=path)
     return LocalFile(path=path, reason=system_reason(error) if isinstance(error, OSError) else error)
 
 
 def _check_replaceable(path: Path) -> None:
-    """Refuse to replace special files: other programs would fail without /dev/null, for example.
-
-    A link may be replaced. That does not change its target. Raises: LocalFile.
+    """Refuse to replace a special file. Other programs would fail without /dev/null, for example.
+    A symlink may be replaced, since that doesn't affect its target.
+    Raises: LocalFile.
     """
     try:
         mode = os.lstat(path).st_mode

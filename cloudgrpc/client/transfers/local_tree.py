@@ -1,6 +1,6 @@
-"""List what lies below local folders, and where it belongs in the drive.
+"""Scan local folders, and work out the remote destination of everything in them.
 
-Links are never followed, because they could lead out of the folder.
+Symlinks are never followed, because they could point outside the folder.
 """
 
 from __future__ import annotations
@@ -31,44 +31,44 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LocalEntry:
-    """A local file or link, and the folder that it belongs to."""
+    """A local file or symlink, and the folder that it belongs to."""
 
     path: Path
     size: int
     modified_ns: int
     folder: LocalFolder
     attributes: Attributes = NO_ATTRIBUTES
-    # `digest_cache.stamp_of` makes this stamp.
+    # The change token from `digest_cache.stamp_of`.
     stamp: str = ""
 
 
 @dataclass(eq=False)
 class LocalFolder:
-    """A local folder, and the folder in the drive that corresponds to it."""
+    """A local folder and its remote counterpart."""
 
     path: Path
     name: str
     parent: LocalFolder | None
-    # The path has no slash at its end, so the drive's root is "".
+    # The remote path without a trailing slash, so the root folder is "".
     drive_path: str
-    # The ID is None until the folder is created. The drive's root has "".
+    # None until the remote folder is created, and "" for the root folder.
     folder_id: str | None = None
     attributes: Attributes = NO_ATTRIBUTES
 
 
 @dataclass
 class LocalTree:
-    """Files and folders to upload. Each folder comes after the folder that contains it."""
+    """Files and folders to upload. Each folder is listed after its parent."""
 
     folders: list[LocalFolder] = field(default_factory=list)
     files: list[LocalEntry] = field(default_factory=list)
-    # These are links that lead out of the tree, special files, and unfinished downloads.
+    # Symlinks that point outside the tree, special files and unfinished downloads.
     left_out: list[Path] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
     excluded: list[Path] = field(default_factory=list)
-    # The values say what is wrong with each name, as in "is not UTF-8".
+    # What's wrong with each invalid name, such as "isn't valid UTF-8".
     misnamed: dict[Path, str] = field(default_factory=dict)
-    # If this is set, nothing counts as misnamed, because the caller chooses the names in the drive.
+    # If set, names aren't validated, because the caller chooses the remote names.
     takes_any_name: bool = False
 
     @property
@@ -86,12 +86,13 @@ def plan(
     *,
     with_links: bool = False,
 ) -> LocalTree:
-    """Collect what is to be uploaded into a folder of the drive.
+    """Collect the files and folders to upload into a remote folder.
 
-    `drive_path`, `folder_id`: the path and ID of that folder. `is_recursive`: accept folders and all that they contain.
-    `excludes`, `with_links`: as for `walk`. Each folder's ignore file applies, too.
+    `drive_path` and `folder_id` identify the remote folder. `is_recursive` allows folders and includes their contents.
+    See `walk` for `excludes` and `with_links`. Each folder's ignore file also applies.
+
     Raises: UsageWrong if two paths have the same name, or for a folder without `is_recursive`; LocalFile for a path
-    that does not exist.
+    that doesn't exist.
     """
     target = LocalFolder(Path(), "", None, drive_path.rstrip("/"), folder_id)
     found = LocalTree()
@@ -117,7 +118,7 @@ def plan(
 
 
 def left_out_words(path: Path, *, with_links: bool = False) -> str:
-    """Return a message that says why a path was skipped. `with_links`: as it was for `walk`."""
+    """Return a message explaining why a path was skipped. Pass the same `with_links` as for `walk`."""
     if is_part(path.name):
         return f"{path} was skipped because it's an incomplete download"
     if with_links and path.is_symlink():
@@ -128,8 +129,8 @@ def left_out_words(path: Path, *, with_links: bool = False) -> str:
 def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
     """Add the local folder `top` and everything below it to `found`, each folder before its contents.
 
-    `with_links`: symbolic links that stay within `top` count as files. Other links, special files and the partial
-    files of unfinished downloads go to `found.left_out`.
+    With `with_links`, symlinks that point inside `top` count as files. Other links, special files and partial files
+    from unfinished downloads are added to `found.left_out`.
     """
     top.attributes = local_attributes(_state(top.path))
     waiting = [(top, 0)]
@@ -156,10 +157,10 @@ def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, wi
 
 
 def _list_folder(folder: LocalFolder, found: LocalTree, top: Path, excludes: Excludes) -> list[Path]:
-    """Return a folder's entries, sorted by name, without those that are excluded or misnamed.
+    """Return a folder's entries sorted by name, omitting excluded entries and invalid names.
 
-    If two names differ only in their Unicode form, the second one is misnamed: the drive would store it as a new
-    version of the first.
+    If two names differ only in Unicode normalisation, the second counts as invalid, because the server would store it
+    as a new version of the first.
     """
     try:
         with os.scandir(folder.path) as entries:

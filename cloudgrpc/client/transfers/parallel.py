@@ -1,4 +1,7 @@
-"""Transfer many files with several threads. Stop early only after an error that every further file would meet."""
+"""Transfer many files using several threads.
+
+The transfer only stops early after an error that would affect every remaining file.
+"""
 
 from __future__ import annotations
 
@@ -26,16 +29,19 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.transfer import Transfers
 
-# The content of one batch. A gateway accepts twice as much, but a slow line must deliver it within its deadline.
+# The maximum content size of a batch. The gateway accepts twice as much, but a batch has to meet its deadline even on a
+# slow connection.
 TOGETHER_BYTES = 1 << 20
 
-# Small files mostly wait, so many threads help. 16 threads moved about 163 files per second, and 32 threads 177.
+# Small transfers spend most of their time waiting, so more threads help. We measured about 163 files per second with 16
+# threads, and 177 with 32.
 WORKERS = 32
 
-# This many batches run concurrently. The gateway works on two, and the next two arrive meanwhile.
+# The gateway processes two batches while the next two are arriving.
 BATCHES = 4
 
-# This many threads also transfer large files. Each needs about 16 MiB of memory, and four fill most lines.
+# The number of workers that also transfer large files. Each needs about 16 MiB of memory, and four are enough to
+# saturate most connections.
 LARGE_WORKERS = 4
 
 
@@ -44,7 +50,7 @@ class Sized(Protocol):
 
     @property
     def path(self) -> Path:
-        """The path on this computer."""
+        """The local path."""
 
     @property
     def size(self) -> int:
@@ -58,22 +64,22 @@ Many = Callable[[Sequence[Item]], Sequence[bool | CloudError | None]]
 
 @dataclass
 class Outcome:
-    """The result of a transfer of many files."""
+    """The result of transferring many files."""
 
-    # This many files were transferred.
+    # The number of files transferred.
     files: int = 0
-    # This is the total size of the transferred files, in bytes.
+    # The total size of the transferred files, in bytes.
     size: int = 0
-    # The destination already had this many files.
+    # The number of files that the destination already had.
     there: int = 0
-    # This many folders were created.
+    # The number of folders created.
     folders: int = 0
-    # The failures stand in the order in which they happened.
+    # Errors, in the order they occurred.
     failures: list[CloudError] = field(default_factory=list)
 
 
 class WorkerPool:
-    """Transfers files with several threads, and collects the outcome."""
+    """Transfers files using several threads, and collects the results."""
 
     def __init__(self, transfers: Transfers) -> None:
         self.outcome = Outcome()
@@ -91,33 +97,35 @@ class WorkerPool:
     ) -> None:
         """Transfer all items.
 
-        `one` transfers one item. It returns True, or False if the destination already had the item, or raises a
-        CloudError.
-        `many` transfers several small items and returns one result for each: what `one` would return or raise, or None
-        to leave the item to `one`.
-        Ctrl-C ends all transfers and is raised.
+        `one` transfers a single item. It returns True if it did, returns False if the destination already had the item,
+        or raises a CloudError.
+
+        `many` transfers several small items and returns a result for each: whatever `one` would return or raise, or
+        None to fall back to `one`.
+
+        Ctrl-C cancels all transfers and is re-raised.
         """
         separate = list(items)
         batchable = [item for item in separate if item.size <= SMALL_FILE_BYTES]
         batches: deque[list[Item]] = deque()
-        # A single small file needs no batch.
+        # A single small file doesn't need a batch.
         if many and len(batchable) > 1:
             max_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
             batches.extend(_batches(batchable, max_bytes))
             separate = [item for item in separate if item.size > SMALL_FILE_BYTES]
-        # In an upload only LARGE_WORKERS threads send files that are too large for a batch. A gateway accepts no more
-        # separate chunks at once, and on a slow line it refuses those that wait.
+        # When uploading, only LARGE_WORKERS threads send files that are too large for a batch. The gateway doesn't
+        # accept more separate chunks than that concurrently, and on a slow connection it rejects the ones left waiting.
         small_bytes = SMALL_FILE_BYTES if many and not is_download else PIECE_BYTES
         small = deque(item for item in separate if item.size <= small_bytes)
         large = deque(item for item in separate if item.size > small_bytes)
 
-        # Each worker gets a thread, and takes items from its queues until these are empty.
+        # Each worker runs in its own thread, and takes items from its queues until they're empty.
         file_workers = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS
         file_workers += [partial(self._transfer_separately, [small], one)] * (WORKERS - LARGE_WORKERS)
         batch_workers = [partial(self._transfer_batches, batches, many, small)] * BATCHES if many else []
         pool = ThreadPoolExecutor(WORKERS + BATCHES, initializer=self._transfers.adopt_thread)
         try:
-            # A batch may leave items to `one` after the file workers have ended. Then another round is needed.
+            # Loop, because a batch may hand items back to `one` after the file workers have finished.
             while (batches or small or large) and not self.is_stopped:
                 workers = list(batch_workers)
                 if small or large:
@@ -130,24 +138,24 @@ class WorkerPool:
             self._transfers.cancel()
             raise
         finally:
-            # After Ctrl-C, do not wait for the small files that are still being sent.
+            # After Ctrl-C, don't wait for small files that are still being sent.
             pool.shutdown(wait=False)
 
     def failed(self, error: CloudError, path: Path | None = None) -> None:
-        """Record a failure. Stop the transfer if every further file would fail in the same way.
+        """Record a failure, and stop the transfer if every remaining file would fail the same way.
 
-        `path`: the file that failed, if the error does not name it.
+        `path` is the file that failed, in case the error doesn't mention it.
         """
         with self._lock:
             if self.is_stopped:
                 return
             self.is_stopped = isinstance(error, HOPELESS)
-            # An error from the gateway may not name the file.
+            # Errors from the gateway don't always mention the file.
             is_named = path is None or isinstance(error, LocalFile) or str(path) in str(error)
             self.outcome.failures.append(error if is_named else error.told(f"{path}: {error}", error.facts))
 
     def _transfer_separately(self, queues: Sequence[deque[Item]], one: Callable[[Item], bool]) -> None:
-        """Transfer items from the queues until these are empty. Other threads take items from the same queues."""
+        """Transfer items one at a time until the queues, which other threads share, are empty."""
         for item in itertools.chain.from_iterable(map(_pop_each, queues)):
             if self.is_stopped:
                 return
@@ -159,7 +167,7 @@ class WorkerPool:
                 self._count(item, has_travelled=has_travelled)
 
     def _transfer_batches(self, batches: deque[list[Item]], many: Many[Item], left: deque[Item]) -> None:
-        """Transfer batches until none is left. Items that must be sent separately are added to `left`."""
+        """Transfer batches until there are none left. Items that must be sent separately are added to `left`."""
         for batch in _pop_each(batches):
             if self.is_stopped:
                 return
@@ -181,7 +189,7 @@ class WorkerPool:
 
 
 def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
-    """Divide items into batches that fit into one message each, without changing their order."""
+    """Split items into batches that each fit in one message, preserving their order."""
     batch: list[Item] = []
     size = 0
     for item in items:
@@ -196,7 +204,7 @@ def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
 
 
 def _pop_each(queue: deque[T]) -> Iterator[T]:
-    """Yield and remove items until the queue is empty. Several threads may do this at once."""
+    """Pop and yield items until the queue is empty. Safe to call from several threads concurrently."""
     with suppress(IndexError):
         while True:
             yield queue.popleft()

@@ -1,9 +1,10 @@
-"""Keep what a download has received in a partial file, which is hidden in the folder of the target file.
+"""Store an unfinished download in a hidden partial file next to the target file.
 
     .NAME.<file ID, shortened>v<version>.part
 
-The partial file stays after an interruption, and the next download of the same version continues it. A process that
-writes it holds a lock on it. If a second process downloads the same file meanwhile, it uses another partial file.
+The partial file is kept after an interruption, and the next download of the same version resumes from it. A process
+locks the partial file while writing to it. If a second process downloads the same file at the same time, it uses a
+different partial file.
 """
 
 # ruff: noqa: PTH108 - paths are text here, because each Path object slows down a batch of small files
@@ -33,37 +34,40 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
 NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
-# In the name of the partial file, the target's name is cut to this length. Otherwise the whole name could exceed the
-# 255 bytes that file systems allow.
+# The target's name is truncated to this length in the partial file's name, which could otherwise exceed the 255 bytes
+# that file systems allow.
 MAX_BYTES = 200
 
-# Writes of 4 MiB cost three times the CPU time of these.
+# 4 MiB writes use three times as much CPU time as writes of this size.
 WRITE_BYTES = 1 << 20
 
 
 class PartialFile:
-    """An open partial file, and the digest of its content."""
+    """An open partial file and the running hash of its content."""
 
     def __init__(self, path: str | Path, handle: int, *, is_lasting: bool) -> None:
-        """Use an open file. `is_lasting`: a later process can find and continue it. Raises: OSError."""
+        """Wrap an open file. `is_lasting` means a later process can find and resume it. Raises: OSError."""
         self.path = path
         self.is_lasting = is_lasting
-        # This many bytes were written and hashed.
+        # The number of bytes written and hashed.
         self.size = 0
-        # This many bytes were left by an earlier process, and are not hashed yet.
+        # The number of bytes left by an earlier process that haven't been hashed yet.
         self.unread = os.fstat(handle).st_size
         self.handle = handle
         self._digest = blake3()
-        # The executor's thread ends with this object.
+        # The executor's thread exits when this object is garbage-collected.
         self._hasher: ThreadPoolExecutor | None = None
 
     @property
     def checksum(self) -> str:
-        """The digest of the bytes that were hashed so far, as "blake3:<hex>"."""
+        """The checksum of the bytes hashed so far, as "blake3:<hex>"."""
         return f"blake3:{self._digest.hexdigest()}"
 
     def read_again(self, on_read: Callable[[int], None]) -> None:
-        """Hash what an earlier process left. `on_read` gets the number of bytes of each read. Raises: OSError."""
+        """Hash the bytes left by an earlier process.
+
+        `on_read` is called with the size of each read. Raises: OSError.
+        """
         while piece := os.read(self.handle, CHUNK_BYTES):
             self._digest.update(piece)
             self.size += len(piece)
@@ -77,7 +81,7 @@ class PartialFile:
             self._append(piece)
             return
         self._hasher = self._hasher or ThreadPoolExecutor(1, thread_name_prefix="hash")
-        # Another core hashes the piece while this thread writes it.
+        # Hash the piece on another core while this thread writes it.
         hashing = self._hasher.submit(self._digest.update, piece)
         try:
             self._append(piece)
@@ -91,7 +95,7 @@ class PartialFile:
             piece = piece[written:]
 
     def start_over(self) -> None:
-        """Delete the whole content. Raises: OSError."""
+        """Truncate the file and reset its hash. Raises: OSError."""
         os.ftruncate(self.handle, 0)
         os.lseek(self.handle, 0, os.SEEK_SET)
         self.size = 0
@@ -99,7 +103,7 @@ class PartialFile:
         self._digest = blake3()
 
     def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
-        """Rename the file to `target`. Without `flush`, only a small file waits for the disk. Raises: OSError."""
+        """Rename the file to `target`. Without `flush`, only small files are flushed to disk. Raises: OSError."""
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
         if flush:
@@ -117,10 +121,12 @@ class PartialFile:
 
 @contextmanager
 def part_of(target: Path, file_id: str, version: int, *, is_private: bool = False) -> Iterator[PartialFile]:
-    """Open and lock the partial file of a download, or create it. The lock ends with the block.
+    """Open or create a download's partial file, and keep it locked for the duration of the block.
 
-    Afterwards the file stays if a later download can continue it. It is deleted if it is empty or has a random name.
-    `is_private`: nobody else may read a new partial file. Raises: LocalFile.
+    On exit, the file is kept if a later download can resume from it, and deleted if it's empty or has a random name.
+    With `is_private`, a new partial file isn't readable by other users.
+
+    Raises: LocalFile.
     """
     try:
         named = _beside(target, _version_label(file_id, version))
@@ -138,7 +144,10 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
 
 @contextmanager
 def aside(target: Path) -> Iterator[BinaryIO]:
-    """Yield a temporary file that becomes `target` if the block succeeds, and is deleted if not. Raises: LocalFile."""
+    """Yield a temporary file that replaces `target` if the block succeeds, and is deleted otherwise.
+
+    Raises: LocalFile.
+    """
     path = Path(_beside(target, _random_label()))
     try:
         with path.open("xb") as file:
@@ -154,7 +163,10 @@ def aside(target: Path) -> Iterator[BinaryIO]:
 
 
 def place_link(target: Path, attributes: Attributes) -> None:
-    """Make `target` a link in one step. The caller must have checked where it leads. Raises: LocalFile."""
+    """Atomically create a symlink at `target`.
+
+    The caller must already have checked where it points. Raises: LocalFile.
+    """
     path = Path(_beside(destination(target, None), _random_label()))
     try:
         path.symlink_to(attributes.link_target)
@@ -169,7 +181,7 @@ def place_link(target: Path, attributes: Attributes) -> None:
 
 
 def forget_others(target: Path, file_id: str) -> None:
-    """Delete partial files of the same file's other versions, except those that another download is using."""
+    """Delete partial files for other versions of the same file, unless another download is using them."""
     start, end = Path(_beside(target, _version_label(file_id, "#"))).name.rsplit("#", 1)
     with suppress(OSError):
         names = [path.name for path in target.parent.iterdir()]
@@ -179,7 +191,7 @@ def forget_others(target: Path, file_id: str) -> None:
 
 
 def part_name(name: str, file_id: str, version: int) -> str:
-    """Return the name of the partial file that `part_of` continues for a target with this name."""
+    """Return the name of the partial file that `part_of` would resume for a target with this name."""
     return _beside(Path(name), _version_label(file_id, version))
 
 
@@ -189,7 +201,7 @@ def is_part(name: str) -> bool:
 
 
 def _open_locked(target: Path, named: str, mode: int) -> tuple[str, int]:
-    """Open and lock the partial file `named`, or create one with a random name if that is impossible.
+    """Open and lock the partial file `named`, falling back to a new file with a random name.
 
     Return its path and descriptor. Raises: OSError.
     """
@@ -209,7 +221,7 @@ def _delete_unused(path: Path) -> None:
 
 
 def _version_label(file_id: str, version: object) -> str:
-    # The ID comes from the gateway, too, and must not lead to another folder.
+    # Like the name, the ID comes from the gateway, so it must not be able to escape the folder.
     return f"{''.join(filter(str.isalnum, file_id[:8]))}v{version}"
 
 

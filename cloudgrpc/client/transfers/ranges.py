@@ -1,4 +1,4 @@
-"""Parse a range of bytes as people type it: A-B (both included), A- (to the end) or -N (the last N bytes)."""
+"""Parse a byte range entered by the user: A-B (inclusive), A- (to the end) or -N (the last N bytes)."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ FORM = re.compile(r"(\d{1,18})-(\d{1,18})?|-(\d{1,18})", re.ASCII)
 
 @dataclass(frozen=True)
 class Range:
-    """A range of bytes of a file whose size need not be known yet."""
+    """A byte range in a file whose size may not be known yet."""
 
-    # With None, the range consists of the file's last `last` bytes.
+    # None means the final `last` bytes of the file.
     first: int | None
-    # With None, the range reaches to the end.
+    # None means up to the end of the file.
     last: int | None
 
     def within(self, size: int) -> tuple[int, int]:
-        """Return the range's first byte and its length in a file of `size` bytes.
+        """Return the range's offset and length in a file of `size` bytes.
 
-        Raises: InvalidField if the range begins after the end of the file.
+        Raises: InvalidField if the range starts past the end of the file.
         """
         if self.first is None:
             length = min(self.last or 0, size)

@@ -1,4 +1,4 @@
-"""Keep several transfers together below one speed."""
+"""Limit the combined speed of several transfers."""
 
 from __future__ import annotations
 
@@ -12,15 +12,19 @@ if TYPE_CHECKING:
 MIN_BYTES_S = 1 << 10
 PIECES_PER_S = 8
 
-# Up to this much lost time is made up for. That covers a round trip, but a long pause earns no burst.
+# The maximum lost time that a transfer may catch up on. It covers a round trip without allowing a burst after a long
+# pause.
 CATCH_UP_S = 1.0
 
 
 class RateLimit:
-    """Lets bytes pass in the order in which they were announced. Safe to use from several threads."""
+    """A rate limiter that serves callers in the order they arrive. Thread-safe."""
 
     def __init__(self, bytes_s: int, pause: Callable[[float], bool]) -> None:
-        """`pause` waits for some seconds, and returns True early if the transfers were ended."""
+        """Set up the limiter.
+
+        `pause` sleeps for the given number of seconds, and returns True early if the transfers are cancelled.
+        """
         self.bytes_s = bytes_s
         self.piece_bytes = max(1, bytes_s // PIECES_PER_S)
         self._pause = pause
@@ -28,7 +32,7 @@ class RateLimit:
         self._free_at: float | None = None
 
     def wait(self, count: int) -> None:
-        """Wait until `count` more bytes may pass."""
+        """Wait until another `count` bytes may be transferred."""
         with self._lock:
             now = time.monotonic()
             start = now if self._free_at is None else max(self._free_at, now - CATCH_UP_S)
@@ -37,6 +41,9 @@ class RateLimit:
         self._pause(max(0.0, until - now))
 
     def wait_in_turns(self, count: int) -> None:
-        """Wait like `wait`, but let others pass meanwhile, because the gateway ends a stream that is silent."""
+        """Wait like `wait`, but in small steps that let other transfers through in between.
+
+        This is needed because the gateway closes idle streams.
+        """
         for start in range(0, count, self.piece_bytes):
             self.wait(min(self.piece_bytes, count - start))

@@ -1,4 +1,4 @@
-"""Pair a file or folder of the drive with the path that a download gives it."""
+"""Pair a remote file or folder with the local path that it will be downloaded to."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RemoteEntry:
-    """A file or folder of the drive, and the path that it gets on this computer."""
+    """A remote file or folder and its local destination path."""
 
     place: RemotePlace
     path: Path
-    # This many folders lie between this entry and the folder that a person named.
+    # The number of folders between this entry and the folder that the user named.
     depth: int = 0
-    # `path` is known not to have this content.
+    # Whether `path` is already known not to have this content.
     is_different: bool = False
 
     @property

@@ -1,11 +1,11 @@
-"""Upload a large file in chunks that the gateway keeps as they arrive, so that an interrupted upload can be resumed.
+"""Upload a large file in chunks that the gateway stores as they arrive, so that an interrupted upload can be resumed.
 
-BeginUpload    reserves storage, under a `fingerprint` by which the same file is recognized after a restart
-PutChunks      sends the chunks of one gap; called once for each gap that `direct.upload` did not fill, in order
-FinishUpload   makes the content the file's newest version, if its digest is that of the local file
+    BeginUpload    reserves storage under a `fingerprint` that identifies the same file after a restart
+    PutChunks      sends the chunks of one gap; called in order for each gap that `direct.upload` didn't fill
+    FinishUpload   makes the content the file's latest version, if its checksum matches the local file
 
-After a lost connection, GetUpload returns the gaps that are left. After a restart of this program, ListUploads returns
-the upload with its fingerprint. What is already stored is then read and hashed again, but not sent.
+After a lost connection, GetUpload returns the remaining gaps. After the client restarts, ListUploads returns the upload
+with its fingerprint. Parts that are already stored are then read and hashed again, but not resent.
 """
 
 from __future__ import annotations
@@ -43,36 +43,36 @@ if TYPE_CHECKING:
 
 FINISH_TIMEOUT_S = 600.0
 
-# The timeout assumes this speed, because the gateway may have to read the whole content back from slow nodes.
+# The speed that the timeout assumes, because the gateway may have to read the whole file back from slow nodes.
 READ_BACK_BYTES_S = 16 << 10
 
-# A direct upload must reach this share of the nodes. If it reached fewer, those would get too many of the chunks.
+# The fraction of nodes that must be reachable for a direct upload. With fewer, each would get too many of the chunks.
 MIN_SHARE = 0.5
 
 DIRECT_TRIES = 2
 
-# This timeout is for the calls after Ctrl-C, while a person waits.
+# The timeout for requests made after Ctrl-C, while the user is waiting.
 ASK_TIMEOUT_S = 5.0
 
-# After these errors the upload can never be resumed, so it is cancelled. UploadEnded is not among them, because another
-# process may have continued the upload.
+# Errors after which the upload can never be resumed, so it's cancelled. UploadEnded isn't included, because another
+# process may have resumed the upload.
 HOPELESS = (FileChanged, VersionMoved)
 
 
 @dataclass(frozen=True)
 class UploadProgress:
-    """The state of an interrupted upload at the gateway."""
+    """The state of an interrupted upload on the gateway."""
 
     path: Path
     size: int
-    # This is None if the gateway could not be asked.
+    # None if the status couldn't be fetched from the gateway.
     stored_bytes: int | None
-    # The upload expires at this time, in the format of RFC 3339.
+    # When the upload expires, in RFC 3339 format.
     ends_at: str
 
 
 class ResumableUpload:
-    """The upload of one large file."""
+    """A resumable upload of one large file."""
 
     def __init__(
         self,
@@ -82,9 +82,9 @@ class ResumableUpload:
         meter: Meter,
         unfinished: pb.UploadStatus | None,
     ) -> None:
-        """Prepare an upload; this sends nothing yet.
+        """Set up the upload without sending any requests.
 
-        `unfinished`: an unfinished upload of the same file to resume, or None.
+        `unfinished` is an earlier upload of the same file to resume, or None.
         """
         self._sender = sender
         self._session = sender.session
@@ -94,19 +94,19 @@ class ResumableUpload:
         self._meter = meter
         self._status = unfinished or pb.UploadStatus()
         self._is_begun = unfinished is not None
-        # This is true while `_status` may be out of date.
+        # Whether `_status` may be out of date.
         self._is_stale = unfinished is not None
         self._kept_bytes = self._status.stored_bytes
-        # This many bytes were reported to the meter.
+        # The number of bytes reported to the meter.
         self._reported_bytes = 0
-        # A limit on the rate rules direct uploads out, because only the stream to the gateway is paced.
+        # A rate limit disables direct uploads, because only the stream to the gateway is throttled.
         self._direct_tries = 0 if sender.calls.limit else DIRECT_TRIES
         self._chunk_ids_digest = b""
 
     def run(self) -> Uploaded:
-        """Upload the file and return what was stored.
+        """Upload the file and return the result.
 
-        Raises: LocalFile, FileChanged, UploadDiffers, UploadEnded, and whatever the gateway refuses.
+        Raises: LocalFile, FileChanged, UploadDiffers, UploadEnded, any error from the gateway.
         """
         if self._direct_tries:
             self._session.gateway.node_reach.explore(self._session.token, wait=False)
@@ -120,16 +120,16 @@ class ResumableUpload:
             raise
 
     def kept(self) -> UploadProgress | None:
-        """Return what the gateway keeps of this interrupted upload, to tell the user, or None if nothing can resume.
+        """Return this interrupted upload's progress to show the user, or None if there's nothing to resume.
 
-        If no chunk is stored, the upload is cancelled, so that it does not reserve storage any longer. If the gateway
-        cannot be asked although sending had started (`_is_stale`), the result has no `stored_bytes`. A status with a
-        `file_id` means that the upload has finished after all.
+        If no chunks are stored, the upload is cancelled to release its reserved storage. If sending had started
+        (`_is_stale`) but the status can't be fetched, `stored_bytes` is None. A status with a `file_id` means that the
+        upload finished after all.
         """
         if not self._is_begun:
             return None
         try:
-            # If the answer to BeginUpload never arrived, a second call finds the same upload by its request_id.
+            # If the BeginUpload response was lost, repeating the request finds the same upload by its request_id.
             self._status = self._get_status(ASK_TIMEOUT_S) if self._status.upload_id else self._begin(ASK_TIMEOUT_S)
         except (UploadEnded, Missing):
             return None
@@ -147,18 +147,18 @@ class ResumableUpload:
         return UploadProgress(self._source.path, self._source.size, stored, self._status.ends_at)
 
     def _cancel(self) -> None:
-        """Cancel the upload. If the gateway does not answer now, the upload expires by its own deadline."""
+        """Cancel the upload. If the gateway doesn't respond, the upload will eventually expire anyway."""
         request = pb.CancelUploadRequest(session_token=self._session.token, upload_id=self._status.upload_id)
         with suppress(CloudError):
             self._session.gateway.call(self._uploads.CancelUpload, request, ASK_TIMEOUT_S)
 
     def _begin_with_retries(self) -> pb.UploadStatus:
-        """Register the upload at the gateway, which reserves its storage.
+        """Register the upload with the gateway, which reserves storage for it.
 
-        After a lost answer the upload may exist, so `_is_begun` stays set and `kept` looks for it later. Only a
-        refusal clears the flag.
+        If the response is lost, the upload may still exist, so `_is_begun` stays set and `kept` looks for it later. The
+        flag is only cleared if the gateway rejects the request.
         """
-        # The upload counts as begun until the gateway's answer says otherwise.
+        # Assume that the upload has started until the gateway says otherwise.
         self._is_begun = True
         try:
             return self._sender.calls.persistently(self._begin, AWAY)
@@ -176,15 +176,16 @@ class ResumableUpload:
         return self._session.gateway.call(self._uploads.GetUpload, request, timeout_s).upload
 
     def _resume(self) -> Uploaded:
-        """Send all chunks that the gateway lacks, and finish the upload. Each retry calls this again.
+        """Send every chunk that the gateway is missing, then finish the upload. Called again on each retry.
 
-        Gaps go straight to the nodes if enough of them are reachable, and through the gateway after DIRECT_TRIES
-        failures. Parts that are stored already are only hashed, because the final checksum covers the whole file.
+        Missing chunks go directly to the nodes if enough of them are reachable, falling back to the gateway after
+        DIRECT_TRIES failures. Parts that are already stored aren't resent, but are still hashed because the final
+        checksum covers the whole file.
         """
         if self._is_stale:
             self._status = self._get_status()
         self._is_stale = True
-        # This corrects the progress bar, because a failed attempt may have reported bytes that were never stored.
+        # Correct the progress bar, because a failed attempt may have reported bytes that were never stored.
         self._count_moved(self._stored_below(self._source.hashed) - self._reported_bytes)
         for first, count in gaps(self._status):
             if not self._is_direct():
@@ -203,16 +204,17 @@ class ResumableUpload:
         return reach.share >= MIN_SHARE
 
     def _put_directly(self, first: int, count: int) -> bool:
-        """Send `count` chunks from position `first` straight to the nodes, and return whether all were recorded.
+        """Send `count` chunks starting at `first` directly to the nodes. Return whether all were recorded.
 
-        After one pass over the whole file, the digest of the chunk IDs lets the gateway accept the checksum without
-        reading the content back.
+        If the whole file was sent in a single pass, the digest of the chunk IDs lets the gateway accept the checksum
+        without reading the content back.
         """
-        # Imported here, because encryption would slow down the start of every command.
+        # Imported lazily, because loading the encryption code would slow down every command's startup.
         from cloudgrpc.client.transfers.direct.upload import DirectUpload
 
         self._source.hash_until(first * self._status.chunk_bytes, self._count_kept)
-        # Only one pass over the whole file is sure to hash the bytes that it stores. Otherwise the gateway checks that.
+        # Only a single pass over the whole file guarantees that the bytes hashed are the bytes stored. Otherwise the
+        # gateway has to verify that.
         is_one_pass = not self._source.hashed and count == chunk_count(self._source.size)
         upload = DirectUpload(self._session, self._source, self._status.upload_id, self._count_moved)
         is_filled = upload.run(self._sender.calls, range(first, first + count))
@@ -221,11 +223,11 @@ class ResumableUpload:
         return is_filled
 
     def _put(self, first: int, count: int) -> None:
-        """Send `count` chunks from position `first` through the gateway, in one stream."""
+        """Send `count` chunks starting at `first` through the gateway, in one stream."""
         chunk_bytes = self._status.chunk_bytes
         start = first * chunk_bytes
         end = min((first + count) * chunk_bytes, self._source.size)
-        # Hash the skipped part before the stream begins. Between two messages it would look like silence.
+        # Hash the skipped part before opening the stream. Doing it between messages would make the stream look idle.
         self._source.hash_until(start, self._count_kept)
         header = pb.PutChunksHeader(
             session_token=self._session.token, upload_id=self._status.upload_id, first=first, count=count
@@ -237,10 +239,10 @@ class ResumableUpload:
             raise pieces.fault
 
     def _finish(self) -> Uploaded:
-        """Ask the gateway to make the stored chunks the file's newest version, and compare the checksums.
+        """Ask the gateway to commit the stored chunks as the file's latest version, and compare checksums.
 
-        The gateway may first read the content back to verify it, so the timeout grows with the size. A matching
-        `chunk_ids_digest` from a direct upload spares that.
+        The gateway may first read the content back to verify it, so the timeout scales with the file size. A matching
+        `chunk_ids_digest` from a direct upload lets it skip that step.
         """
         self._source.check_unchanged()
         metadata = self._request.metadata
@@ -249,7 +251,7 @@ class ResumableUpload:
             upload_id=self._status.upload_id,
             checksum=self._source.checksum,
             chunk_ids_digest=self._chunk_ids_digest,
-            # If the upload was resumed, these may differ from what BeginUpload was given.
+            # In a resumed upload, these may differ from the values sent to BeginUpload.
             attributes=metadata.attributes,
             expected_version=metadata.expected_version if metadata.HasField("expected_version") else None,
         )
@@ -277,14 +279,14 @@ class ResumableUpload:
         return sum(max(0, min(stop, end) - start) for start, stop in self._stored())
 
     def _stored(self) -> Iterator[tuple[int, int]]:
-        """Yield the stored parts, each as its first byte and the byte after its end."""
+        """Yield the stored byte ranges as (start, end) pairs, where the end is exclusive."""
         chunk_bytes = self._status.chunk_bytes
         for span in self._status.stored:
             yield span.first * chunk_bytes, min((span.first + span.count) * chunk_bytes, self._source.size)
 
 
 def gaps(status: pb.UploadStatus) -> Iterator[tuple[int, int]]:
-    """Yield the gaps in what is stored: the first missing chunk of each, and the number of missing chunks."""
+    """Yield each range of missing chunks as (first chunk, number of chunks)."""
     at = 0
     end = chunk_count(status.file_size, status.chunk_bytes)
     for span in status.stored:

@@ -1,4 +1,4 @@
-"""Repeat the calls of transfers while the gateway or its nodes are away, and end all running calls at once."""
+"""Retry transfer requests while the gateway or its nodes are unavailable, and cancel all running requests on demand."""
 
 from __future__ import annotations
 
@@ -30,34 +30,34 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Together these pauses are longer than a gateway takes to restart.
+# In total, these delays are longer than a gateway restart.
 RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)
 
-# The errors after which a transfer is repeated: AWAY if it must start over, AWAY_OR_SLOW if it can resume.
+# Retryable errors: AWAY for transfers that have to start again, and AWAY_OR_SLOW for those that can resume.
 AWAY: tuple[type[CloudError], ...] = (Unavailable,)
 AWAY_OR_SLOW: tuple[type[CloudError], ...] = (Unavailable, PeerSilent, CallTooSlow)
-# After these errors every further file would fail in the same way, each after its own long wait.
+# Errors that would make every remaining file fail the same way, each after its own long wait.
 HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
 
-# A dropped line shows as one of these errors.
+# Errors that a dropped connection can cause.
 LINE_FAULTS = (GatewayUnreachable, GatewayStopping, PeerSilent, CallTooSlow)
 
-# Setting this event ends the waiting of the current thread's calls.
+# An event that, when set, interrupts any waiting in the current thread's requests.
 STOP: ContextVar[threading.Event] = ContextVar("stop")
 
 
 class Live(Protocol):
-    """A running call."""
+    """A running request that can be cancelled."""
 
     def cancel(self) -> object: ...
 
 
 class Stopped(Exception):
-    """All transfers were ended with `Calls.stop`. Each thread that runs one gets this exception."""
+    """Raised in every thread that is running a transfer when `Calls.stop` cancels all transfers."""
 
 
 class Calls:
-    """The running calls of all transfers. Safe to use from several threads."""
+    """Tracks the running requests of all transfers. Thread-safe."""
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class Calls:
         stop: threading.Event | None = None,
     ) -> None:
         self._outages = outages
-        # With this flag, large downloads wait for the disk, too.
+        # Whether large downloads are also flushed to disk.
         self.is_flushing = is_flushing
         self._live: set[Live] = set()
         self._lock = threading.Lock()
@@ -76,7 +76,7 @@ class Calls:
         self.limit = RateLimit(limit_bytes_s, self._is_stopped.wait) if limit_bytes_s else None
 
     def stop(self) -> None:
-        """Cancel all running calls and allow no new ones. Each transfer raises in its own thread."""
+        """Cancel all running requests and prevent new ones. Each transfer raises in its own thread."""
         with self._lock:
             self._is_stopped.set()
             live = list(self._live)
@@ -84,17 +84,20 @@ class Calls:
             call.cancel()
 
     def check_running(self) -> None:
-        """Let long local work notice `stop`. Raises: Stopped."""
+        """Check whether `stop` was called. For use in long-running local work. Raises: Stopped."""
         if self._is_stopped.is_set():
             raise Stopped
 
     def adopt_thread(self) -> None:
-        """Let `stop` also end the waiting of all other calls that this thread makes."""
+        """Make `stop` also interrupt waiting in any other requests that the current thread makes."""
         STOP.set(self._is_stopped)
 
     @contextmanager
     def under_way(self, call: Live) -> Iterator[None]:
-        """Register a call while the block runs, and cancel it if it is still running afterwards. Raises: Stopped."""
+        """Track a request for the duration of the block, and cancel it on exit if it's still running.
+
+        Raises: Stopped.
+        """
         try:
             with self._lock:
                 if self._is_stopped.is_set():
@@ -102,7 +105,7 @@ class Calls:
                 self._live.add(call)
             yield
         finally:
-            # This has no effect on a finished call.
+            # Cancelling a finished request has no effect.
             call.cancel()
             with self._lock:
                 self._live.discard(call)
@@ -114,11 +117,13 @@ class Calls:
         progress: Callable[[], int] = lambda: 0,
         may_repeat: Callable[[CloudError], bool] = lambda _: True,
     ) -> T:
-        """Call `once`, and repeat it after the errors in `faults`, at the rate limit, and after a dropped line.
+        """Call `once`, retrying on the errors in `faults`, on rate limiting and on a dropped connection.
 
-        The attempts last about as long as a gateway takes to restart, not counting an outage or overload. They start
-        over whenever `progress()` has grown. `may_repeat` decides about the errors of a dropped line.
-        Raises: the last of these errors, and others at once; Stopped.
+        Retries continue for about as long as a gateway restart takes, not counting time spent waiting out an outage or
+        overload. The retry count resets whenever `progress()` increases. `may_repeat` decides whether to retry an error
+        caused by a dropped connection.
+
+        Raises: the last retryable error, or any other error immediately; Stopped.
         """
         faults += (TooManyCalls, Overloaded)
         seen = progress()
@@ -143,7 +148,7 @@ class Calls:
                     if outage_s := outages.wait(waited_s, self._is_stopped):
                         attempts = 0
                         waited_s = waited_s + outage_s
-                    # The line may have returned a moment ago, so even a gateway that answers gets a second attempt.
+                    # The connection may have only just come back, so retry once even if the gateway is responding.
                     is_repeated |= not attempts
                 if not is_repeated or attempts == len(RETRY_PAUSES_S):
                     raise

@@ -1,4 +1,4 @@
-"""Bring files of a sync up to date with content that the drive has already: copy it, move it, or set attributes."""
+"""Sync files using content that is already on the server, by copying it, moving it or updating its attributes."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 
 class Reuse:
-    """Runs steps of the kinds COPY, MOVE and UPDATE in the drive. The folders must have been created."""
+    """Runs a sync's COPY, MOVE and UPDATE steps on the server. The folders must already exist."""
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
-        # These files must be sent after all, because their content has changed or gone in the drive since it was
+        # Files that have to be uploaded after all, because the remote content has changed or disappeared since it was
         # listed.
         self.to_send: list[Item] = []
         self._session = session
@@ -34,7 +34,7 @@ class Reuse:
         self._drive = drive
 
     def run(self, steps: Sequence[Step]) -> Outcome:
-        """Run the steps. In the outcome, `files` counts those that were done."""
+        """Run the steps. The outcome's `files` is the number of steps that succeeded."""
         by_file = {self._local.files[step.item.key]: step for step in steps}
         pool = WorkerPool(self._transfers)
         placed = (file for file in by_file if file.folder.folder_id is not None)
@@ -42,10 +42,10 @@ class Reuse:
         return pool.outcome
 
     def _run_one(self, step: Step, file: LocalEntry) -> bool:
-        """Move, copy or update one file in the drive, and return whether that worked.
+        """Move, copy or update one remote file, and return whether that succeeded.
 
-        `origin` is the drive's file that has the wanted content. If it has changed or gone since it was listed, the
-        item is added to `to_send` for an ordinary upload.
+        `origin` is the remote file with the content we need. If it has changed or disappeared since it was listed, the
+        item is added to `to_send` for a normal upload.
         """
         origin = self._drive.places[(step.origin or step.item).key].file or pb.FileEntry()
         with suppress(Missing, NameTaken, VersionMoved):
@@ -61,7 +61,7 @@ class Reuse:
         return False
 
     def _move(self, origin: pb.FileEntry, file: LocalEntry) -> None:
-        """Move the drive's file `origin` to the place of the local `file`, unless it has changed since the listing."""
+        """Move the remote file `origin` to match the local `file`, unless it has changed since it was listed."""
         request = pb.MoveFileRequest(
             session_token=self._session.token,
             file_id=origin.file_id,
@@ -72,7 +72,7 @@ class Reuse:
         self._session.call(self._session.gateway.files.MoveFile, request, is_repeatable=True)
 
     def _copy(self, origin: pb.FileEntry, file: LocalEntry, old: Item) -> pb.FileEntry:
-        """Copy a file, and return the copy. It has the newest content, which need not be the one that was listed."""
+        """Copy a remote file and return the copy, whose content may be newer than what was listed."""
         request = pb.CopyFileRequest(
             session_token=self._session.token,
             file_id=origin.file_id,
@@ -82,7 +82,8 @@ class Reuse:
         try:
             self._session.call(self._session.gateway.files.CopyFile, request, is_repeatable=True)
         except QuotaExceeded as error:
-            # `old` is the item that is copied. Only if it is gone here was it renamed, so that --delete would help.
+            # `old` is the item being copied. --delete only helps if it was renamed, in which case it no longer exists
+            # locally.
             if old.key in self._local.files:
                 raise
             way_out = (

@@ -1,4 +1,4 @@
-"""Send a file's bytes in one call, and describe what the gateway stored."""
+"""Send a file's bytes in a single request, and describe what the gateway stored."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 Reply = TypeVar("Reply")
 
-# Only a small file has a deadline. Larger files can take very long on a slow line.
+# Only small files have a deadline. Larger files can take a very long time on a slow connection.
 SMALL_TIMEOUT_S = 60.0
 
 
@@ -32,11 +32,12 @@ class Uploaded:
     checksum: str
     size: int
     version: int
-    # The drive had this many bytes already, from an interrupted upload or the same content. They were not sent again.
+    # The number of bytes that weren't sent because the server already had them, from an interrupted upload or identical
+    # content.
     kept_bytes: int = 0
 
     def check(self, checksum: str, name: str) -> None:
-        """Compare with the digest of the local file. Raises: UploadDiffers if the gateway stored another content."""
+        """Compare the stored checksum with the local file's. Raises: UploadDiffers if they don't match."""
         if self.checksum != checksum:
             raise UploadDiffers(name=name)
 
@@ -49,9 +50,9 @@ class Sender:
         self.calls = calls
 
     def send(self, method: grpc.StreamUnaryMultiCallable[bytes, Reply], head: bytes, pieces: Pieces) -> Reply:
-        """Send `head`, then the pieces, and return the gateway's reply.
+        """Send `head` followed by the pieces, and return the gateway's response.
 
-        Raises: the fault of the local file, or the error that the gateway reports.
+        Raises: any error from reading the local file, or from the gateway.
         """
         with self._answered(pieces):
             future = method.future(pieces.after(head))
@@ -59,26 +60,27 @@ class Sender:
                 return future.result()
 
     def send_small(self, head: bytes, pieces: Pieces) -> pb.UploadFileResponse:
-        """Send a small file as `send` does, but with a blocking call.
+        """Send a small file like `send`, but with a blocking call.
 
-        A blocking call costs 1.4 ms of CPU time, while one that can be cancelled costs 1.9 ms. So this call cannot be
-        cancelled, and ends at its deadline at the latest.
+        A blocking call uses 1.4 ms of CPU time, compared with 1.9 ms for a cancellable one. The trade-off is that it
+        can't be cancelled, so it runs until it finishes or reaches its deadline.
         """
         with self._answered(pieces):
             return self.session.gateway.upload(pieces.after(head), timeout=SMALL_TIMEOUT_S)
 
     @contextmanager
     def _answered(self, pieces: Pieces) -> Iterator[None]:
-        """Correct the reported progress when the call in the block ends, and convert its gRPC error.
+        """Correct the reported progress when the request in the block ends, and convert any gRPC error.
 
-        A failure takes the progress back, because a retry sends the bytes again. A success reports the rest as done.
+        On failure, the progress is rolled back because a retry resends the bytes. On success, the remaining bytes are
+        reported as done.
         """
         try:
             yield
         except grpc.RpcError as failure:
             pieces.take_back()
-            # If the local file cannot be read, the stream ends early and the gateway refuses it. So the local error is
-            # the real reason.
+            # If the local file can't be read, the stream ends early and the gateway rejects it, so the local error is
+            # the real cause.
             raise pieces.fault or self.session.gateway.error_of(failure) from failure
         except BaseException:
             pieces.take_back()

@@ -1,4 +1,4 @@
-"""Sync a local folder and a folder of the drive: make one contain the same as the other, and transfer only changes."""
+"""Sync a local folder with a remote folder: make one match the other, transferring only what has changed."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 
 class Up:
-    """A sync from this computer to the drive."""
+    """A sync from this computer to the server."""
 
     verb = "upload"
     doing = "Uploading"
@@ -67,11 +67,11 @@ class Up:
         return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
     def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
-        """Run all steps but deletions. Return the outcome, and how many files were copied, moved and updated.
+        """Run all steps except deletions. Return the outcome and the counts of copies, moves and updates.
 
-        Folders are created first. Then content that the drive has already is copied or moved there, and last the
-        other files are uploaded, with those whose reuse failed (`to_send`). A hopeless failure, such as an
-        unreachable gateway, ends the run early.
+        Folders are created first. Next, content that is already on the server is copied or moved into place. Finally
+        the remaining files are uploaded, including any whose content couldn't be reused (`to_send`). A fatal error,
+        such as an unreachable gateway, ends the run early.
         """
         made = self.bring(_items_of(steps, Action.MAKE), meter)
         reuse = Reuse(self._session, self._transfers, self.local, self.drive)
@@ -89,16 +89,20 @@ class Up:
         return sent, reused
 
     def update_folders(self) -> None:
-        """Give the folders that existed before their local times and modes. Raises: what the gateway refuses."""
+        """Apply the local modification times and modes to remote folders that existed before the sync.
+
+        Raises: any error from the gateway.
+        """
         for key, folder in self.local.folders.items():
             there = self.drive.places.get(key)
             if there and there.folder and there.entry_id and there.permission != "read":
                 update_in_drive(self._session, there.folder, folder.attributes)
 
     def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
-        """Upload the files among these items and create the folders, and remember the digests for the next sync.
+        """Create the folders and upload the files in `items`, caching checksums for the next sync.
 
-        Folders that the drive has already get their IDs first. The empty key stands for the top folder.
+        Folders that already exist on the server are given their IDs first. The empty key represents the top-level
+        folder.
         """
         tree = LocalTree()
         for key, folder in self.local.folders.items():
@@ -120,7 +124,7 @@ class Up:
                 self.local.remember(file, checksum)
 
     def _set_target(self, top: LocalFolder) -> None:
-        """Give the top folder the name and path of its target in the drive, which may differ from those here."""
+        """Give the top-level folder its remote name and path, which may differ from the local ones."""
         top.name = self.drive.name
         top.drive_path = self.drive.path
         if self.drive.parent is not None:
@@ -128,7 +132,7 @@ class Up:
 
 
 class Down:
-    """A sync from the drive to this computer."""
+    """A sync from the server to this computer."""
 
     verb = "download"
     doing = "Downloading"
@@ -143,17 +147,17 @@ class Down:
         self._transfers = transfers
 
     def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
-        """Run all steps but deletions. Return the outcome, and how many files were updated."""
+        """Run all steps except deletions. Return the outcome and the number of files updated."""
         updated = _items_of(steps, Action.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
         return self.bring(_items_of(steps, Action.MAKE, Action.SEND), meter), Counter({Action.UPDATE: len(updated)})
 
     def update_folders(self) -> None:
-        """Give the local folders that existed before the sync their times and modes from the drive.
+        """Apply the remote modification times and modes to local folders that existed before the sync.
 
-        The top folder, whose key is empty, keeps its mode, because it may be a home folder or /tmp. A mode that
-        another person chose is ignored too, so that nobody else can make a local folder accessible.
+        The top-level folder (the empty key) keeps its mode, because it may be a home folder or /tmp. Modes set by
+        someone else are also ignored, so that other users can't loosen the permissions on a local folder.
         """
         for key, folder in self.local.folders.items():
             there = self.drive.places.get(key)
@@ -164,12 +168,13 @@ class Down:
                 )
 
     def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
-        """Download the files among these items and create the folders, and remember the digests for the next sync."""
+        """Create the folders and download the files in `items`, caching checksums for the next sync."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
             entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), len(item.names) - 1)
             (tree.folders if item.kind is Kind.FOLDER else tree.files).append(entry)
-        # Another person's link may lead only to something in the synced folder, so that check needs all its entries.
+        # Someone else's symlink may only point to something in the synced folder, and checking that needs all of the
+        # folder's entries.
         if any(entry.link_target for entry in tree.files):
             local_paths = {self.local.path_of(path.parts): entry for path, entry in self.drive.listed.items()}
             tree.listed = {path: replace(entry, path=path) for path, entry in local_paths.items()}
@@ -182,11 +187,11 @@ class Down:
 
 
 def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deleting: bool) -> Comparison:
-    """Compare both sides, and return the steps that make the target equal to the source.
+    """Compare the two sides, and return the steps needed to make the target match the source.
 
-    `way`: the direction. `doubts`: the local files that must be read, because only a digest can tell whether the
-    drive has their content. `is_deleting`: delete what only the target has. In an upload, `reusing` replaces
-    transfers by moves and copies within the drive.
+    `way` is the sync direction. `doubts` lists the local files that have to be read, because only a checksum can show
+    whether the server has their content. With `is_deleting`, items that only exist in the target are deleted. When
+    uploading, `reusing` replaces transfers with server-side moves and copies.
     """
     checksums = {item.key: way.local.known_checksum(item.key) for item in _compared_by_digest(way)}
     for item in doubts:
@@ -194,7 +199,8 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
         meter.file_done()
     in_drive = {item.key: item.checksum for item in way.drive.items}
     differing = {key for key, checksum in checksums.items() if not checksum or checksum != in_drive.get(key)}
-    # An item that the local disk cannot hold only seems to be deleted here. As Kind.OTHER it is left alone.
+    # An item that the local disk can't store only appears to have been deleted. Marking it as Kind.OTHER leaves it
+    # alone.
     spared = sync_names.excused(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
     if isinstance(way, Up):
         target = [
@@ -202,7 +208,7 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
             for item in way.drive.items
         ]
     else:
-        # A local link stays if its folder was uploaded by a program that skips links.
+        # Keep a local symlink if its folder was uploaded by a program that skips symlinks.
         target = sparing_links(way.drive.items, way.local.items)
     found = compare(way.source.items, target, differing, is_deleting=is_deleting)
     if isinstance(way, Up):
@@ -212,21 +218,21 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
             + list(spared.values()),
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
-            # A batch of small files is faster than a call to copy each of them.
+            # Uploading small files in a batch is faster than making a copy request for each one.
             min_copy_bytes=SMALL_FILE_BYTES,
-            # A file in a folder that cannot be read only seems to be gone, so it must not be moved.
+            # A file in an unreadable folder only appears to be gone, so it must not be moved.
             may_move=not way.local.failures,
         )
-        # A file of the drive is not deleted if the disk cannot tell its name from that of a local file.
+        # Don't delete a remote file if the disk can't tell its name apart from a local file's.
         found.steps = sync_names.sparing_twins(found.steps, way.drive.items, way.local)
     else:
-        # Names that the local disk cannot hold are skipped with a reason.
+        # Skip names that the local disk can't store, and give the reason.
         found.steps = sync_names.fitting(found.steps, way.local)
     return found
 
 
 def left_out_words(way: Up | Down, step: Step) -> str:
-    """Return a message that says why the item of a step Action.LEAVE is left alone."""
+    """Return a message explaining why the item in an Action.LEAVE step is left alone."""
     if not step.reason:
         return way.source.left_out_words(step.item)
     path = way.drive.display_path(step.item)
@@ -234,22 +240,25 @@ def left_out_words(way: Up | Down, step: Step) -> str:
 
 
 def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[Item]:
-    """Return the local files that must be read. `is_trusting_times`: use the digests that earlier syncs have kept."""
+    """Return the local files that have to be read and hashed.
+
+    With `is_trusting_times`, checksums cached by earlier syncs are used instead where available.
+    """
     return [item for item in _compared_by_digest(way) if not (is_trusting_times and way.local.known_checksum(item.key))]
 
 
 @dataclass
 class Deletions:
-    """The result of deletions: the number of deleted items, and the errors."""
+    """The number of items deleted, and any errors."""
 
     done: int = 0
     failures: list[CloudError] = field(default_factory=list)
 
 
 def delete(way: Up | Down, comparison: Comparison, action: Action) -> Deletions:
-    """Delete the items of all steps with this action, Action.CLEAR or Action.DELETE.
+    """Delete the item of every step with the given action, which is Action.CLEAR or Action.DELETE.
 
-    CLEAR removes items that are in the way of a transfer. DELETE removes items that the source does not have.
+    CLEAR removes items that are in the way of a transfer. DELETE removes items that aren't in the source.
     """
     deletions = Deletions()
     for step in comparison.steps:
@@ -267,7 +276,7 @@ class Done:
     """The result of a sync."""
 
     outcome: Outcome
-    # This counts the files that needed no transfer.
+    # The number of files that didn't need transferring, by action.
     reused: Counter[Action]
     deleted: int
     failures: list[CloudError]
@@ -276,10 +285,11 @@ class Done:
 def carry_out(
     way: Up | Down, comparison: Comparison, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
 ) -> Done:
-    """Run the steps of a sync: clear what is in the way, transfer, and last delete what only the target has.
+    """Run a sync: remove items that are in the way, transfer, then delete items that aren't in the source.
 
-    The last deletions are skipped after any failure, and if the source changed while it was listed (`is_busy`),
-    because an item may then only seem to be gone. `metered` opens a progress bar for a title, bytes and files.
+    The final deletions are skipped if anything failed or if the source changed while it was being listed (`is_busy`),
+    because an item might then only appear to be gone. `metered` opens a progress bar, given a title, a byte count and a
+    file count.
     """
     cleared = delete(way, comparison, Action.CLEAR)
     files = [step.item for step in comparison.steps if step.action is Action.SEND]
@@ -292,7 +302,7 @@ def carry_out(
         return Done(outcome, reused, cleared.done, failures)
     deleted = delete(way, comparison, Action.DELETE)
     try:
-        # The folders come last, because a deletion changes the time of its folder.
+        # Update folders last, because deleting an item changes its folder's modification time.
         way.update_folders()
     except CloudError as error:
         deleted.failures.append(error)
@@ -300,7 +310,7 @@ def carry_out(
 
 
 def would_empty(way: Up | Down) -> bool:
-    """Return whether a sync that deletes would leave nothing of its target, as with a disk that is not mounted."""
+    """Return whether syncing with deletion would empty the target, for example if a disk isn't mounted."""
     return _is_empty(way.source) and not _is_empty(way.target)
 
 

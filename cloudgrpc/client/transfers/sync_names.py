@@ -1,7 +1,7 @@
-"""Keep a sync away from the names that the drive has and the local disk cannot hold.
+"""Handle remote names that the local disk can't store during a sync.
 
-The drive tells "a" from "A" and allows nearly every character, but many disks do not. A download must skip such names.
-A later upload must then not mistake their absence for a deletion.
+The server is case-sensitive and allows almost any character, but many file systems don't. A download has to skip such
+names, and a later upload must not mistake the missing files for deletions.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
 
 def fitting(steps: Sequence[Step], local: LocalSide) -> list[Step]:
-    """Return the steps of a download, in which those that the disk cannot take are left out with a reason.
+    """Adjust a download's steps to skip names that the disk can't store, giving a reason for each.
 
-    If the disk cannot tell a new name from one that is to be deleted, the deletion comes first.
+    If the disk can't tell a new name apart from one that is due to be deleted, the deletion runs first.
     """
     unfit, in_the_way = _conflicts(steps, local)
     adjusted = [step for step in steps if not (unfit and is_within(step.item.key, unfit))]
-    # An unfit folder is reported once, and its contents are dropped silently.
+    # Report an unstorable folder once, and drop its contents silently.
     for step in steps:
         if step.item.key in unfit:
             adjusted.append(Step(Action.LEAVE, step.item, reason=unfit[step.item.key]))
@@ -37,7 +37,7 @@ def fitting(steps: Sequence[Step], local: LocalSide) -> list[Step]:
 
 
 def _conflicts(steps: Sequence[Step], local: LocalSide) -> tuple[dict[Key, str], set[Key]]:
-    """Return the new items that the disk cannot take, with reasons, and the deleted items that block a new name."""
+    """Return the new items that can't be stored (with reasons), and the deleted items blocking a new name."""
     new_by_folder = _by_folder(step.item for step in steps if step.action in {Action.MAKE, Action.SEND})
     present_by_folder = _by_folder(local.items) if new_by_folder else {}
     deleted = {step.item.key for step in steps if step.action is Action.DELETE}
@@ -66,14 +66,14 @@ def _conflicts(steps: Sequence[Step], local: LocalSide) -> tuple[dict[Key, str],
 
 
 def excused(drive: Sequence[Item], local: LocalSide) -> dict[Key, Step]:
-    """Return a step that spares each item of the drive that is missing here only because the disk cannot hold it."""
+    """Return a LEAVE step for each remote item that is only missing because the disk can't store it."""
     local_keys = {item.key for item in local.items}
     steps: dict[Key, Step] = {}
     for folder_key, items in _by_folder(drive).items():
         missing = [item for item in items if item.key not in local_keys and item.kind is not Kind.EXCLUDED]
         if not missing:
             continue
-        # The step for an excused folder covers everything below it.
+        # A folder's LEAVE step already covers everything below it.
         if steps and is_within(folder_key, steps):
             continue
         excuses = _folder_of(items[0], local).excuses(_names(items), _names(missing))
@@ -86,10 +86,11 @@ def excused(drive: Sequence[Item], local: LocalSide) -> dict[Key, Step]:
 
 
 def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide) -> list[Step]:
-    """Return the steps of an upload, without the deletion of items whose name exists locally in another case.
+    """Adjust an upload's steps to avoid deleting items whose name exists locally in a different case.
 
-    If the drive has "A" and the disk has its twin "a", a download may have skipped "A", so nobody has deleted it. But
-    the user may also have renamed "A" to "a". Then the steps move all of its content, and the deletion stays.
+    If the server has "A" and the disk has "a", a download may simply have skipped "A", so no one deleted it.
+    Alternatively, the user may have renamed "A" to "a". In that case the steps move all of its content, and the
+    deletion goes ahead.
     """
     reasons = _deletions_with_twins(steps, local)
     if not reasons:
@@ -112,7 +113,7 @@ def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide
 
 
 def _deletions_with_twins(steps: Sequence[Step], local: LocalSide) -> dict[Key, str]:
-    """Return a reason for each item to delete whose path the disk cannot tell from that of a local item."""
+    """Return a reason for each pending deletion whose path the disk can't tell apart from a local item's."""
     deleted = [step.item for step in steps if step.action is Action.DELETE and step.item.key]
     if not deleted:
         return {}
@@ -121,7 +122,7 @@ def _deletions_with_twins(steps: Sequence[Step], local: LocalSide) -> dict[Key, 
 
     reasons = {}
     for item in deleted:
-        # The twin can be that of a folder above the item, so look at the first name in its path that is missing here.
+        # The clash may be in a parent folder's name, so check the first path component that is missing locally.
         depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
         twin = names_by_folded_path.get((item.key[:depth], folded(item.key[depth])))
         if twin and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
@@ -138,7 +139,7 @@ def _names(items: Iterable[Item]) -> list[str]:
 
 
 def _by_folder(items: Iterable[Item]) -> dict[Key, list[Item]]:
-    """Group items by the key of their folder. A folder's group comes before the groups of the folders in it."""
+    """Group items by their folder's key, with parent folders before their subfolders."""
     groups: dict[Key, list[Item]] = defaultdict(list)
     for item in items:
         if item.names:

@@ -1,4 +1,4 @@
-"""The two sides of a sync, a local folder and a folder of the drive, as lists that can be compared."""
+"""List the two sides of a sync, a local folder and a remote folder, in a form that can be compared."""
 
 from __future__ import annotations
 
@@ -29,20 +29,21 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.sync import Key
     from cloudgrpc.errors import CloudError
 
-# Paths within a folder of the drive. Those of Windows would ignore case, and split a name at a backslash.
+# The root for relative remote paths. It's a POSIX path because Windows paths would ignore case and split names at
+# backslashes.
 WITHIN = cast("Path", PurePosixPath())
 
 
 class LocalSide:
-    """A local folder, which need not exist yet."""
+    """The local side of a sync. The folder may not exist yet."""
 
     def __init__(self, path: Path, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
-        """List everything below the folder. Raises: UsageWrong if `path` is something else than a folder."""
+        """List the folder recursively. Raises: UsageWrong if `path` exists but isn't a folder."""
         self.path = path
         self.folders: dict[Key, LocalFolder] = {}
         self.files: dict[Key, LocalEntry] = {}
         self.digests = DigestCache(path)
-        # These items are not among `items`, because another item has the same key.
+        # Items omitted from `items` because another item has the same key.
         self.twins: list[Item] = []
         self._with_links = with_links
         self._tree = LocalTree()
@@ -50,32 +51,31 @@ class LocalSide:
             walk(LocalFolder(path, "", None, ""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
-        # Each folder comes before its contents. The list is empty if the folder does not exist.
+        # Each folder comes before its contents. Empty if the folder doesn't exist.
         self.items = list(self._items())
         self._sorted = sorted(self.items, key=lambda item: item.key)
 
     @property
     def failures(self) -> list[CloudError]:
-        """The errors of what could not be read."""
+        """Errors for the paths that couldn't be read."""
         return self._tree.failures
 
     def display_path(self, item: Item) -> str:
-        """Return an item's path for messages."""
         return str(self.path.joinpath(*item.names))
 
     def left_out_words(self, item: Item) -> str:
-        """Return a message that says why an item is not transferred."""
+        """Return a message explaining why an item is skipped."""
         path = self.path.joinpath(*item.names)
         if fault := self._tree.misnamed.get(path):
             return f"{path} was skipped: its name {fault}"
         return left_out_words(path, with_links=self._with_links)
 
     def known_checksum(self, key: Key) -> str:
-        """Return a file's digest if it has not changed since an earlier sync, otherwise ""."""
+        """Return a file's cached checksum if the file hasn't changed since an earlier sync, otherwise ""."""
         return self.digests.get(self.files[key].stamp)
 
     def read_checksum(self, key: Key, on_read: Callable[[int], None]) -> str:
-        """Read a file and return its digest, or "" if that fails. Its transfer will then report why."""
+        """Read a file and return its checksum, or "" on failure. The transfer will report the error later."""
         try:
             checksum = checksum_of(self.files[key].path, on_read)
         except LocalFile:
@@ -84,13 +84,13 @@ class LocalSide:
         return checksum
 
     def remember(self, file: LocalEntry, checksum: str) -> None:
-        """Keep the digest of a file for the next sync, unless the file has changed since it was listed."""
+        """Cache a file's checksum for the next sync, unless the file has changed since it was listed."""
         with suppress(OSError):
             if stamp_of(file.path, file.path.lstat()) == file.stamp:
                 self.digests.put(file.stamp, checksum)
 
     def path_of(self, names: tuple[str, ...]) -> Path:
-        """Return the path of an item, whether it exists or not. A name that exists keeps its local spelling."""
+        """Return an item's local path, whether or not it exists. Existing names keep their local spelling."""
         if not names:
             return self.path
         key = key_of(names)
@@ -98,9 +98,9 @@ class LocalSide:
         return known.path if known else self.path_of(names[:-1]) / names[-1]
 
     def delete(self, item: Item) -> None:
-        """Delete an item with all that it contains.
+        """Delete an item and everything in it.
 
-        Raises: LocalFile, also for a file that changed since it was listed.
+        Raises: LocalFile, including when a file has changed since it was listed.
         """
         first = bisect_left(self._sorted, item.key, key=lambda each: each.key)
         inner = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._sorted[first:])
@@ -108,7 +108,7 @@ class LocalSide:
             self._delete_one(each)
 
     def _delete_one(self, item: Item) -> None:
-        """Delete an empty local folder, or a file that is unchanged since it was listed. Raises: LocalFile."""
+        """Delete an empty folder, or a file that hasn't changed since it was listed. Raises: LocalFile."""
         path = self.path.joinpath(*item.names)
         try:
             if item.kind is Kind.FOLDER:
@@ -123,10 +123,10 @@ class LocalSide:
             raise local_fault(error, path) from error
 
     def _items(self) -> Iterator[Item]:
-        """Yield the local tree as items to compare, and fill `folders`, `files` and `twins` on the way.
+        """Yield the local tree as comparable items, populating `folders`, `files` and `twins` along the way.
 
-        What cannot be transferred becomes an item of the kind OTHER or EXCLUDED, so that the sync leaves that path
-        alone. A twin is a name that differs from another only in its Unicode form, and so has the same key.
+        Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
+        `twins` collects names that differ from another only in Unicode normalisation, and therefore share its key.
         """
         for folder in self._tree.folders:
             item = Item(self._names(folder.path), Kind.FOLDER)
@@ -150,20 +150,22 @@ class LocalSide:
 
 
 class DriveSide:
-    """A folder of the drive or of a share, which need not exist yet."""
+    """The remote side of a sync: a folder in the user's drive or in a share. It may not exist yet."""
 
     def __init__(self, places: Places, word: str, excludes: Excludes = NOTHING, *, is_target: bool) -> None:
-        """List everything below the folder that `word` names.
+        """Recursively list the folder that `word` refers to.
 
-        `is_target`: the folder may be missing if its parent exists.
-        Raises: UsageWrong if it is not a folder; Missing.
+        With `is_target`, the folder may be missing as long as its parent exists.
+
+        Raises: UsageWrong if it isn't a folder; Missing.
         """
-        # The parent is set only if the folder must still be created.
+        # Only set if the folder still has to be created.
         self.parent: RemotePlace | None = None
         self.places: dict[Key, RemotePlace] = {}
-        # This becomes true if a deletion was permanent, as it is with a key for backups.
+        # Whether any deletion was permanent, as happens with a backup key.
         self.has_purged = False
-        # The folder kept changing while it was listed, so something that was moved may be missing from `items`.
+        # Whether the folder kept changing while it was being listed, in which case moved entries may be missing from
+        # `items`.
         self.is_busy = False
         self._is_target = is_target
         self._session = places.session
@@ -171,7 +173,7 @@ class DriveSide:
         try:
             top = places.folder(word)
         except Missing:
-            # Only a target can be created, and a share never can.
+            # Only the target of a sync can be created, and never if it's a share.
             if not is_target or places.address(word).parent.is_shared_list:
                 raise
             self.parent, self.name = places.new(word)
@@ -180,28 +182,27 @@ class DriveSide:
             self.path = top.path
             self.name = top.name
             self._list(places, top, excludes)
-        # The keys are the paths within the folder.
+        # All entries, keyed by their path relative to the folder.
         self.listed = self._tree.index().listed
-        # Each folder comes before its contents. The list is empty if the folder does not exist.
+        # Each folder comes before its contents. Empty if the folder doesn't exist.
         self.items = list(self._items())
 
     @property
     def failures(self) -> list[CloudError]:
-        """The errors of what could not be listed."""
+        """Errors for the entries that couldn't be listed."""
         return self._tree.failures
 
     def display_path(self, item: Item) -> str:
-        """Return an item's path for messages."""
         return "/".join([self.path.rstrip("/"), *item.names])
 
     def left_out_words(self, item: Item) -> str:
-        """Return a message that says why an item is not transferred."""
+        """Return a message explaining why an item is skipped."""
         return f"{self.display_path(item)} {self._tree.link_fault(self.listed[WITHIN.joinpath(*item.names)])}"
 
     def delete(self, item: Item) -> None:
-        """Move an item with all that it contains to the trash. A file must still have the version that was listed.
+        """Move an item and everything in it to the trash. A file must still be at the listed version.
 
-        Raises: VersionMoved, and whatever else the gateway refuses.
+        Raises: VersionMoved, any other error from the gateway.
         """
         place = self.places[item.key]
         request = pb.DeleteFileRequest(
@@ -209,17 +210,17 @@ class DriveSide:
             file_id=place.entry_id,
             expected_version=place.file.version or None if place.file else None,
         )
-        # The item may be gone already, perhaps by an attempt whose answer was lost.
+        # The item may already be gone, for example if the response to an earlier attempt was lost.
         with suppress(Missing):
             method = self._session.gateway.files.DeleteFile
             if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
                 self.has_purged = True
 
     def _list(self, places: Places, top: RemotePlace, excludes: Excludes) -> None:
-        """List the drive's folder, and list a source again, up to MAX_PASSES times, if it changed meanwhile.
+        """List the remote folder. A source that changes meanwhile is listed up to MAX_PASSES times.
 
-        An entry that moves into a folder that was already listed would be missed, and the sync would delete its local
-        copy. If the folder keeps changing, `is_busy` stays set, which prevents deletions.
+        Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
+        If the folder keeps changing, `is_busy` stays set, which prevents deletions.
         """
         lists = ListCache(places, top)
         for _ in range(MAX_PASSES):
@@ -231,9 +232,10 @@ class DriveSide:
         lists.save()
 
     def _items(self) -> Iterator[Item]:
-        """Yield the drive's tree as items to compare, and fill `places` on the way.
+        """Yield the remote tree as comparable items, populating `places` along the way.
 
-        In a source, a symbolic link that is unsafe to create here gets the kind OTHER, and so is not downloaded.
+        If this side is the source, symlinks that are unsafe to create locally get the kind OTHER so that they aren't
+        downloaded.
         """
         for folder in self._tree.folders:
             yield self._remember(Item(folder.path.parts, Kind.FOLDER, attributes=folder.attributes), folder.place)

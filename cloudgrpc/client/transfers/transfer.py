@@ -1,6 +1,7 @@
 """Upload and download files in constant memory, and resume interrupted transfers.
 
-The modules `sending`, `batches` and `resumable_upload` send files. `file_download` and `batch_download` receive them.
+Uploads are implemented in `sending`, `batches` and `resumable_upload`, and downloads in `file_download` and
+`batch_download`.
 """
 
 from __future__ import annotations
@@ -37,14 +38,14 @@ if TYPE_CHECKING:
 
 UNWATCHED = Unwatched()
 
-# The keys are the fingerprints of the unfinished uploads.
+# Unfinished uploads, keyed by fingerprint.
 Unfinished = Mapping[str, pb.UploadStatus]
 
 
 class Transfers:
-    """Uploads and downloads of one session. Safe to use from several threads.
+    """Runs the uploads and downloads of one session. Thread-safe.
 
-    `cancel` ends all transfers that were started with the same object.
+    `cancel` stops every transfer that was started through this object.
     """
 
     def __init__(
@@ -57,14 +58,19 @@ class Transfers:
         flush: bool = False,
         prepare: Callable[[Source], None] = lambda _: None,
     ) -> None:
-        """Prepare transfers; this sends nothing yet.
+        """Set up transfers without sending any requests.
 
-        `limit_bytes_s`: the highest speed of all transfers together.
-        `on_grown`: if given, a file that only grows during its upload, such as a log, is stored as it was when it was
-        opened, and this function gets its path and that size. Otherwise such a file raises FileChanged.
-        `owns_process`: False within another program, whose memory allocator must stay as it is.
-        `flush`: wait until every download is on the disk. Otherwise only small files are flushed.
-        `prepare`: gets each opened file before its upload, and may rename it, or refuse it by a CloudError.
+        `limit_bytes_s`: the maximum combined speed of all transfers.
+
+        `on_grown`: if given, a file that is only appended to during its upload, such as a log, is stored as it was when
+        it was opened, and this callback receives its path and that size. Otherwise such a file raises FileChanged.
+
+        `owns_process`: pass False when running inside another program, to leave its memory allocator alone.
+
+        `flush`: flush every download to disk. Otherwise only small files are flushed.
+
+        `prepare`: called with each opened file before it's uploaded. It may rename the file, or reject it by raising a
+        CloudError.
         """
         if owns_process:
             rpc.tune_allocator()
@@ -77,12 +83,12 @@ class Transfers:
         self._prepare = prepare
         self._sender = Sender(session, self._calls)
         self._deduplication = Deduplication(session, self._calls)
-        # These uploads are running or interrupted.
+        # Uploads that are running or were interrupted.
         self._uploads: set[ResumableUpload] = set()
         self._downloads: set[FileDownload] = set()
-        # One batch is packed at a time, so that the first is sent while the next is read.
+        # Pack one batch at a time, so that the first can be sent while the next is being read.
         self._packing = threading.Lock()
-        # This becomes false with an older gateway, which accepts no batches.
+        # Set to False if the gateway turns out to be too old to accept batches.
         self._takes_batches = True
 
     def upload_file(
@@ -94,15 +100,22 @@ class Transfers:
         unfinished: Unfinished | None = None,
         expected_version: int | None = None,
     ) -> Uploaded:
-        """Upload a file and return what was stored.
+        """Upload a file and return the result.
 
-        `path`: the file on this computer.
-        `folder_id`: the ID of the target folder; "" is the root folder. A file's ID stores the content as its next
+        `path`: the local file.
+
+        `folder_id`: the ID of the target folder, or "" for the root folder. Pass a file's ID to store the content as
+        that file's next version.
+
+        `meter`: receives progress updates.
+
+        `unfinished`: the result of `Transfers.unfinished`. If it contains an upload of this file, that upload is
+        resumed.
+
+        `expected_version`: the version that the remote file must have. Use 0 if it must not exist, or None for any
         version.
-        `meter`: receives the progress.
-        `unfinished`: what `Transfers.unfinished` returned. If it has an upload of this file, that one is resumed.
-        `expected_version`: the version that the file in the drive must have; 0 if there must be none, None for any.
-        Raises: LocalFile, FileChanged, UploadDiffers, VersionMoved, and whatever else the gateway refuses.
+
+        Raises: LocalFile, FileChanged, UploadDiffers, VersionMoved, any other error from the gateway.
         """
         with source_of(path, self._on_grown) as source:
             return self.upload_source(
@@ -118,12 +131,15 @@ class Transfers:
         unfinished: Unfinished | None = None,
         expected_version: int | None = None,
     ) -> Uploaded:
-        """Upload an opened file in the cheapest way, and return what was stored.
+        """Upload an open file in the cheapest way available, and return the result.
 
-        A content that the drive has already is copied there instead of being sent. Otherwise a large file gets a
-        resumable upload, and a small one a single call. `unfinished`: interrupted uploads by fingerprint, of which a
-        matching one is resumed. `expected_version`: the version that the drive's file must have; 0 if there must be
-        none, None for any.
+        Content that the server already has is copied there instead of being sent. Otherwise, large files use a
+        resumable upload and small files use a single request.
+
+        `unfinished`: interrupted uploads keyed by fingerprint. A matching upload is resumed.
+
+        `expected_version`: the version that the remote file must have. Use 0 if it must not exist, or None for any
+        version.
         """
         self._prepare(source)
         metadata = source.metadata(folder_id)
@@ -141,11 +157,12 @@ class Transfers:
     def upload_together(
         self, files: Sequence[tuple[Path, str]], meter: Meter = UNWATCHED
     ) -> list[Uploaded | CloudError | None]:
-        """Upload small files in one call, and return one outcome for each.
+        """Upload small files in one request, and return an outcome for each.
 
-        `files`: the path of each file, and the ID of its target folder. `meter`: receives the progress.
-        An outcome is what `upload_file` would return or raise. None means that the file was not sent and needs
-        `upload_file`: it has grown too large, or the gateway is too old for batches.
+        `files` contains each file's path and target folder ID. `meter` receives progress updates.
+
+        Each outcome is whatever `upload_file` would return or raise. None means that the file wasn't sent and needs
+        `upload_file`, because it has grown too large or the gateway is too old for batches.
         """
         with self._packing:
             packed = [self._pack(*file) for file in files]
@@ -169,62 +186,72 @@ class Transfers:
     def download_file(
         self, file_id: str, target: Path, meter: Meter = UNWATCHED, *, version: int = 0, is_exact: bool = False
     ) -> Downloaded:
-        """Download a file and return what was written. The file appears only when its whole content was verified.
+        """Download a file and return the result. The file only appears once it has been fully verified.
 
-        `file_id`: the ID of the file in the drive.
-        `target`: the file to write. If this is a folder and `is_exact` is false, the file is created in it, under the
-        name that it has in the drive.
-        `meter`: receives the progress.
-        `version`: the version to download; 0 is the newest.
-        Raises: LocalFile, ContentDiffers, whatever the gateway refuses; InvalidField for a name that could lead out of
+        `file_id`: the ID of the remote file.
+
+        `target`: the file to write. If it's a folder and `is_exact` is false, the file is created inside it under its
+        remote name.
+
+        `meter`: receives progress updates.
+
+        `version`: the version to download, or 0 for the latest.
+
+        Raises: LocalFile, ContentDiffers, any error from the gateway; InvalidField for a name that could escape
         `target`.
         """
         download = FileDownload(self.reader(file_id, version), self._calls, target, is_exact, meter)
-        # A failed download stays in this set, so that `kept_parts` can tell the user what is kept.
+        # A failed download stays in this set, so that `kept_parts` can report how much of it was saved.
         self._downloads.add(download)
         downloaded = download.run()
         self._downloads.discard(download)
         return downloaded
 
     def download_together(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
-        """Download up to 64 small files in one call, each to exactly its path, and return one outcome for each.
+        """Download up to 64 small files to their exact paths in one request, and return an outcome for each.
 
-        An outcome is what `download_file` would return or raise. None means that the file needs `download_file`.
+        Each outcome is whatever `download_file` would return or raise. None means that the file has to be downloaded
+        separately with `download_file`.
         """
         return self._batch_downloads.run(files)
 
     def copy_out(self, reader: Reader, out: BinaryIO, extent: Extent, meter: Meter = UNWATCHED) -> pb.FileInfo:
         """Write a file's bytes to `out` as they arrive, and return the file's details.
 
-        `reader`: what `Transfers.reader` returned. `extent`: which part of the file to write. `meter`: receives the
-        progress.
-        A whole file is verified at its end, when its bytes are already written. A part of a file cannot be verified.
-        Raises: ContentDiffers, OSError, and whatever the gateway refuses.
+        `reader` comes from `Transfers.reader`, `extent` is the byte range to write, and `meter` receives progress
+        updates.
+
+        A whole file is only verified at the end, after its bytes have been written. A partial range can't be verified.
+
+        Raises: ContentDiffers, OSError, any error from the gateway.
         """
         return copy_out(reader, self._calls, out, extent, meter)
 
     def reader(self, file_id: str, version: int = 0) -> Reader:
-        """Return a reader for a file of the drive. `version`: 0 is the newest."""
+        """Return a reader for a remote file. A `version` of 0 means the latest."""
         return Reader(self._session, self._calls, file_id, version)
 
     def unfinished(self) -> Unfinished:
-        """Return the person's unfinished uploads by fingerprint.
+        """Return the user's unfinished uploads, keyed by fingerprint.
 
-        If there are several for one file, only the one with the most stored bytes is returned.
+        If a file has several, only the one with the most stored bytes is returned.
         """
         found = sorted(unfinished_uploads(self._session), key=lambda upload: upload.stored_bytes)
         return {upload.fingerprint: upload for upload in found}
 
     def cancel(self) -> None:
-        """End all running transfers permanently. Each raises in its own thread, and this object starts no new ones."""
+        """Cancel all running transfers and permanently prevent this object from starting new ones.
+
+        Each transfer raises in its own thread.
+        """
         self._calls.stop()
 
     def kept_uploads(self) -> list[UploadProgress]:
-        """Return what the gateway keeps of interrupted uploads. Waits up to 5 seconds for each answer."""
+        """Return the gateway's progress for each interrupted upload, waiting up to 5 seconds per response."""
         return [kept for upload in list(self._uploads) if (kept := upload.kept())]
 
     def kept_parts(self) -> int:
-        """Return how many bytes of interrupted downloads this computer keeps."""
+        """Return the number of bytes saved locally from interrupted downloads."""
         return sum(download.kept_bytes for download in list(self._downloads))
 
     def _pack(self, path: Path, folder_id: str) -> Parcel | CloudError | None:
@@ -238,11 +265,13 @@ class Transfers:
             return error
 
     def _copy_known(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded | None:
-        """Copy the content if the drive has it. The file is read only if the drive has something of its size."""
+        """Make a server-side copy if the user's drive already has this content.
+        The local file is only read if the drive has content of the same size.
+        """
         if not any(self._deduplication.find([(metadata, "")])):
             return None
         checksum = source.whole_checksum(lambda _: self._calls.check_running())
-        # If the file has changed meanwhile, its upload decides whether that is allowed.
+        # If the file has changed in the meantime, let the normal upload decide whether that's allowed.
         if not source.is_as_opened():
             return None
         if copied := self._deduplication.copy(metadata, checksum):
@@ -250,7 +279,9 @@ class Transfers:
         return copied
 
     def _copy_known_parcels(self, parcels: Sequence[Parcel]) -> None:
-        """Give those small files their outcome whose contents the drive has."""
+        """Make server-side copies of small files whose content is already in the user's drive, and set their
+        outcomes.
+        """
         try:
             found = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
         except CloudError:
@@ -265,9 +296,9 @@ class Transfers:
     def _upload_resumable(
         self, source: Source, metadata: pb.FileMetadata, meter: Meter, unfinished: Unfinished
     ) -> Uploaded:
-        """Upload a large file, and resume its earlier upload if `unfinished` has one with the same fingerprint.
+        """Upload a large file, resuming an earlier upload if `unfinished` has one with the same fingerprint.
 
-        A failed upload stays in `_uploads` on purpose, so that `kept_uploads` can tell the user what is kept.
+        A failed upload is deliberately left in `_uploads`, so that `kept_uploads` can report how much of it was saved.
         """
         key = source.fingerprint(metadata.parent_folder_id)
         request = pb.BeginUploadRequest(metadata=metadata, fingerprint=key)
@@ -278,7 +309,7 @@ class Transfers:
         return uploaded
 
     def _upload(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded:
-        """Send a whole file in one call, which cannot be resumed, and compare the checksums."""
+        """Send a whole file in a single, non-resumable request, and compare checksums."""
         pieces = Pieces(source, 0, source.size, meter.moved, limit=self._calls.limit)
         head = pb.UploadFileRequest(metadata=metadata).SerializeToString()
         if source.size <= rpc.SMALL_FILE_BYTES and not self._calls.limit:
@@ -286,8 +317,8 @@ class Transfers:
         else:
             reply = self._sender.send(self._session.gateway.upload, head, pieces)
         uploaded = Uploaded(reply.file_id, reply.checksum, source.size, reply.version)
-        # If the reply to an earlier attempt was lost, the gateway has the file and answers before all of it is read
-        # here.
+        # If the response to an earlier attempt was lost, the gateway already has the file and responds before we've
+        # read all of it.
         if source.hashed == source.size:
             uploaded.check(source.checksum, metadata.filename)
         return uploaded

@@ -1,4 +1,4 @@
-"""Name the program behind a session. The shell and the library send this name, and the gateway recognizes it."""
+"""Identify the program behind a session. The shell and the library send this name, and the gateway recognises it."""
 
 SHELL_PREFIX = "shell "
 
@@ -11,5 +11,5 @@ def shell_name(version: str, host: str) -> str:
 
 
 def is_shell(client: str) -> bool:
-    """Return whether the shell or the library has opened a session, by the name that it reported at sign-in."""
+    """Return whether the client name reported at sign-in belongs to the shell or the library."""
     return client.startswith(SHELL_PREFIX)

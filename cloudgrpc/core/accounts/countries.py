@@ -1,6 +1,6 @@
-"""Look up the currency and the time zone of a country, in the Unicode CLDR data that Babel carries.
+"""Look up a country's currency and time zone in the Unicode CLDR data bundled with Babel.
 
-Babel takes a while to import and to read its tables, so each function imports it only when it is called.
+Babel is slow to import and to load its tables, so each function imports it lazily.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from cloudgrpc.languages.folders import available, conventions
 
-# CLDR lists a country's zones by the alphabet. For these countries, the first is not where most people live.
+# CLDR lists a country's zones alphabetically. In these countries, the first zone isn't where most people live.
 MAIN_ZONES = {
     "AR": "America/Argentina/Buenos_Aires",
     "AU": "Australia/Sydney",
@@ -30,7 +30,7 @@ MAIN_ZONES = {
 
 @dataclass(frozen=True)
 class Country:
-    """A country by its ISO 3166 code, with the currency and the time zone that a drive there is proposed."""
+    """A country's ISO 3166 code, and the currency and time zone suggested for a server located there."""
 
     code: str
     currency: str
@@ -53,7 +53,7 @@ def by_code() -> dict[str, Country]:
 
 
 def find(typed: str) -> Country | None:
-    """Return the country with this code, or with this name in one of our languages, such as "ke" or "Senegal"."""
+    """Find a country by its code or its name in any supported language, such as "ke" or "Senegal"."""
     if country := by_code().get(typed.upper()):
         return country
     for language in available():
@@ -64,7 +64,7 @@ def find(typed: str) -> Country | None:
 
 
 def is_currency(code: str) -> bool:
-    """Return whether some country pays with the currency of this ISO 4217 code today."""
+    """Return whether this ISO 4217 code is a currency that some country currently uses."""
     return any(code in _present_currencies(country) for country in by_code())
 
 
@@ -77,5 +77,5 @@ def _present_currencies(country: str) -> list[str]:
 
 
 def _without_accents(name: str) -> str:
-    """Return the letters of a name in lower case, so that "Côte d'Ivoire" equals "cote divoire"."""
+    """Reduce a name to unaccented lowercase letters, so that "Côte d'Ivoire" matches "cote divoire"."""
     return "".join(filter(str.isalpha, unicodedata.normalize("NFD", name.lower())))

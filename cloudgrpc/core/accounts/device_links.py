@@ -1,4 +1,4 @@
-"""Sign and read the links of apps and the challenges of passkeys, and derive an app's access key from its secret."""
+"""Sign and verify app links and passkey challenges, and derive an app's access key from its secret."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ import msgspec
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_US, KEY_BYTES, PREFIX
 from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, PasskeyRefused
 
-# A streaming address is valid long enough for a film with pauses.
+# A streaming URL stays valid long enough to watch a film with breaks.
 STREAM_US = 8 * 3600 * 1_000_000
 
 CHALLENGE_US = 10 * 60 * 1_000_000
-# A challenge is valid for CHALLENGE_US before and after its own time, so its use is remembered for twice as long.
+# A challenge is valid for `CHALLENGE_US` either side of its timestamp, so a used one is remembered for twice as long.
 USED_CHALLENGE_US = 2 * CHALLENGE_US
 
 
 class DeviceRequest(msgspec.Struct, frozen=True, array_like=True):
-    """What a link says. `name`: as the app reports it. `peer`: the address from which it asked."""
+    """A device link's payload. `name` is reported by the app, and `peer` is the IP address it connected from."""
 
     key_digest: str
     name: str
@@ -30,7 +30,7 @@ class DeviceRequest(msgspec.Struct, frozen=True, array_like=True):
 
 
 class StreamRequest(msgspec.Struct, frozen=True, array_like=True, tag=1):
-    """What the address for a player says. The tag keeps it from being read as the other kind."""
+    """A streaming URL's payload. The tag prevents it from being decoded as another payload type."""
 
     key_id: str
     file_id: str
@@ -38,7 +38,7 @@ class StreamRequest(msgspec.Struct, frozen=True, array_like=True, tag=1):
 
 
 class Challenge(msgspec.Struct, frozen=True, array_like=True, tag=2):
-    """What a passkey signs. `account_id`: that gets a new passkey, or "" for signing in."""
+    """The data that a passkey signs. `account_id` is the account that's adding a passkey, or "" for sign-in."""
 
     account_id: str
     nonce: str
@@ -57,22 +57,22 @@ class DeviceLinks:
         return self._signed(base64.urlsafe_b64encode(msgspec.msgpack.encode(request)).decode().rstrip("="))
 
     def read(self, token: str, now: int) -> DeviceRequest:
-        """Return what a token asks for. Raises: DeviceLinkEnded if it is forged or old."""
+        """Verify a token and return its device request. Raises: DeviceLinkEnded if it's forged or expired."""
         return self._read(token, DeviceRequest, now, FIRST_USE_US, DeviceLinkEnded())
 
     def read_stream(self, token: str, now: int) -> StreamRequest:
-        """Do as `read`. Raises: Missing."""
+        """Verify a token and return its stream request. Raises: Missing."""
         return self._read(token, StreamRequest, now, STREAM_US, Missing(what="This URL"))
 
     def read_challenge(self, token: str, account_id: str, now: int) -> Challenge:
-        """Do as `read` for a challenge that was given to this account. Raises: PasskeyRefused."""
+        """Verify a token and return its challenge, which must be for this account. Raises: PasskeyRefused."""
         challenge = self._read(token, Challenge, now, CHALLENGE_US, PasskeyRefused())
         if challenge.account_id != account_id:
             raise PasskeyRefused
         return challenge
 
     def _read(self, token: str, kind: type[Request], now: int, lasts_us: int, error: CloudError) -> Request:
-        """Return the request in a token, or raise `error` if the token is forged, too old, or of another kind."""
+        """Return a token's payload, or raise `error` if the token is forged, expired or of the wrong type."""
         text = token.rpartition("-")[0]
         if token.isascii() and hmac.compare_digest(token, self._signed(text)):
             with suppress(msgspec.ValidationError):

@@ -1,6 +1,6 @@
-"""Sign and read device tokens, which tell callers apart and name the e-mail addresses that were verified there.
+"""Sign and verify device tokens, which distinguish callers and record the email addresses verified on each device.
 
-A token opens nothing. It only decides which rate limits a request counts against.
+A token doesn't grant any access. It only determines which rate limits a request counts against.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from cloudgrpc.core.nodes.peers import email_mark
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
-# A token names several addresses, because a family may share a phone.
+# A token can record several email addresses, because a family may share a phone.
 MAX_MARKS = 8
 
 
@@ -27,12 +27,15 @@ class DeviceKey:
         return f"{text}.{hmac.digest(self._key, text.encode(), 'sha256')[:12].hex()}"
 
     def token_with(self, visitor: Visitor, email: str, fresh: str) -> str:
-        """Return the token for a visitor who has verified this address. `fresh`: the ID if the device has none."""
+        """Return the token for a visitor who has verified this email address.
+
+        `fresh` is the device ID to use if the visitor doesn't have one yet.
+        """
         device = visitor.device or fresh
         return self.token(device, *list(dict.fromkeys([email_mark(device, email), *visitor.email_marks]))[:MAX_MARKS])
 
     def identify(self, visitor: Visitor, token: str) -> Visitor:
-        """Return the visitor with the device of a token. A token that this cluster did not sign changes nothing."""
+        """Return the visitor with the token's device attached. Tokens not signed by this cluster are ignored."""
         if not token or not token.isascii():
             return visitor
         text = token.rpartition(".")[0]

@@ -1,7 +1,7 @@
-"""Limit the things that take space in the database but few bytes of the quota, or none.
+"""Limit items that take up space in the database but use little or none of the storage quota.
 
-Each limit has a base and grows with the quota. An account above a limit keeps everything, and can do whatever adds
-nothing of that kind.
+Each limit has a base value and grows with the quota. An account that's over a limit keeps everything it has, and can
+still do anything that doesn't add more items of that kind.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ KIB = 1 << 10
 @dataclass(frozen=True)
 class ItemLimit:
     base: int
-    # Each time the quota has this many bytes, one more item is allowed.
+    # The number of quota bytes needed for each additional item.
     quota_bytes_each: int
 
     def of(self, quota_bytes: int) -> int:
@@ -26,36 +26,39 @@ ENTRIES = ItemLimit(10_000, 2 * KIB)
 
 OLDER_VERSIONS = ENTRIES
 
-# This limit applies to each kind of record, such as events. The oldest ones are deleted.
+# The limit for each kind of record, such as events. The oldest records are deleted to stay within it.
 RECORDS = ENTRIES
 
-# The rows of chunks outlive their files, until inventories have found no copy of them.
+# Chunk rows outlive their files until node inventories have found that no copies remain.
 DELETED_CHUNKS = ItemLimit(50_000, KIB)
 
 # Windows stores about 400 bytes of properties for each file.
 PROPERTY_BYTES = ItemLimit(4 << 20, 4)
 
-# This limits unfinished uploads. A client's batches hold up to 1,024 of them.
+# The limit on unfinished uploads. A client's batches can contain up to 1,024 of them.
 UPLOADS = ItemLimit(2_000, 256 * KIB)
 
-# This limits the parts of all unfinished uploads together.
+# The limit on the total number of parts across all unfinished uploads.
 PARTS = ItemLimit(10_000, 256 * KIB)
 
 SHARES = ItemLimit(2_000, 128 * KIB)
 LINKS = ItemLimit(5_000, 256 * KIB)
 
-# The albums behind links to several files count, too.
+# The albums that back multi-file links also count.
 ALBUMS = LINKS
 
 ALBUM_MEMBERS = ItemLimit(50_000, 16 * KIB)
 
-# davfs2 holds a lock for each file that waits for its upload.
+# davfs2 holds a lock on each file that's waiting to be uploaded.
 LOCKS = ItemLimit(2_000, 128 * KIB)
 
 
 @dataclass(frozen=True)
 class Items:
-    """How many things a drive holds or a change adds. The trash counts, unlike the root folder and extra versions."""
+    """The number of items that a drive contains or a change adds.
+
+    Items in the trash are counted, but the root folder and extra versions aren't.
+    """
 
     entries: int = 0
     versions: int = 0
@@ -82,15 +85,15 @@ NEW_UPLOAD = Items(uploads=1)
 
 
 def exceeded(held: Items, added: Items, quota_bytes: int, *, pushes_out: bool = False) -> tuple[str, int] | None:
-    """Return the field of `Items` that a change would take above its limit, and the limit. None if the change fits.
+    """Return the `Items` field that a change would push over its limit, and that limit, or None if it fits.
 
-    `held` is what the drive has now, and `added` is what the change adds. `pushes_out` means that the new version takes
-    the place of an old one, so that the number of versions does not grow.
+    `held` is what the drive currently contains, and `added` is what the change adds. `pushes_out` means that the new
+    version replaces an old one, so the number of versions doesn't grow.
     """
     limit = ENTRIES.of(quota_bytes)
     if added.entries > 0 and held.entries + added.entries > limit:
         return "entries", limit
-    # Each entry may have one version that does not count, so a drive with too many files can still replace them.
+    # One version per entry doesn't count, so that files can still be replaced in a drive that has too many of them.
     older = 0 if pushes_out else added.versions - added.entries
     limit = OLDER_VERSIONS.of(quota_bytes)
     if older > 0 and held.versions - held.entries + older > limit:

@@ -1,7 +1,8 @@
-"""Write messages, sizes, times and amounts of money in a reader's language and time zone.
+"""Format messages, sizes, times and amounts of money for a user's language and time zone.
 
-Python's modules `locale` and `gettext` have one setting for the whole process, but a gateway writes to readers of
-several languages at the same time. So each reader has a `Locale`. Babel is slow to import, and is loaded on first use.
+Python's `locale` and `gettext` modules have a single setting for the whole process, but a gateway serves users in
+several languages at the same time, so each user gets their own `Locale`. Babel is slow to import, so it's loaded on
+first use.
 """
 
 from __future__ import annotations
@@ -22,10 +23,10 @@ if TYPE_CHECKING:
 
 NO_BREAK_SPACE = "\u00a0"
 
-# The Unicode CLDR groups digits with this space, which the fonts of older phones and terminals lack.
+# The Unicode CLDR uses this space to group digits, but the fonts on older phones and terminals don't have it.
 NARROW_SPACE = "\u202f"
 
-# The CLDR's English is American, but most readers of English put the day first.
+# The CLDR's English is American, but most English speakers put the day first.
 ENGLISH_DATE = "d MMM y"
 
 UNITS = {
@@ -37,22 +38,23 @@ UNITS = {
     "PB": Message("PB", context="unit"),
 }
 
-# People do not know these currencies by their codes. All others keep their codes, because a sign such as $ stands for
-# many currencies.
+# Currencies that people wouldn't recognise by their codes. All others are shown as codes, because a symbol such as $ is
+# used by many currencies.
 CURRENCY_NAMES = {"XAF": Message("FCFA", context="currency"), "XOF": Message("XOF", context="currency")}
 
 
 @dataclass(frozen=True)
 class Locale:
-    """A reader's language and time zone. If the language is not known, it is "", and the methods write English."""
+    """A user's language and time zone. An unknown language is "", in which case the methods use English."""
 
     language: str = ""
     zone: tzinfo = UTC
 
     def versions(self, country: str) -> list[Locale]:
-        """Return the locales in which to write to this reader of a drive in a country such as "CM".
+        """Return the locales to write to this user in, given the site's country (such as "CM").
 
-        If her language is not known, she gets English, and the country's main other language that has a translation.
+        If the user's language is unknown, they get English plus the country's main other language that has a
+        translation.
         """
         from babel.languages import get_official_languages
 
@@ -63,42 +65,45 @@ class Locale:
         return [Locale(language, self.zone) for language in (ENGLISH, second) if language]
 
     def own_text(self, texts: Mapping[str, str]) -> str:
-        """Choose among an operator's texts by language: the reader's, or else the English one, or else the first."""
+        """Pick one of an admin's texts by language: the user's language, then English, then the first text."""
         return texts.get(self.language) or texts.get(ENGLISH) or next(filter(None, texts.values()), "")
 
     def tr(self, english: str, /, *, context: str = "", **facts: object) -> str:
-        """Translate a message, and fill its placeholders. `context` tells apart two meanings of the same English."""
+        """Translate a message and fill in its placeholders.
+
+        `context` distinguishes different meanings of the same English text.
+        """
         if isinstance(english, Message):
             context = english.context
         text = languages.load(self.language).text(english, context)
         return self._with_facts(text, facts)
 
     def trn(self, singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:
-        """Translate a message whose wording depends on the number `n`, which fills the placeholder {n}."""
+        """Translate a message that has plural forms. `n` selects the form and fills the {n} placeholder."""
         text = languages.load(self.language).plural(singular, plural, n, context)
         return self._with_facts(text, {"n": self.number(n), **facts})
 
     def say(self, what: object) -> str:
-        """Translate an entry of a catalogue, a `Phrase` or a `Message`. Anything else is only turned into text."""
+        """Translate a catalogue entry, a `Phrase` or a `Message`. Anything else is just converted to a string."""
         if isinstance(what, Phrase):
             return self._with_facts(self.tr(what.message), what.facts)
         if isinstance(what, Message):
             return self.tr(what)
-        # An error that another process has reported has its own message, and may lack its facts.
+        # An error reported by another process comes with its own message, and its placeholder values may be missing.
         is_told = isinstance(what, CloudError) and what.is_told
         if isinstance(what, Entry) and not is_told and not self._is_english:
             return self.words(what)
         return str(what)
 
     def advice(self, entry: Entry) -> str:
-        """Translate an entry's advice, which is its hint, or a `Phrase` about the state of this machine."""
+        """Translate an entry's advice: either its hint or a `Phrase` about the state of this machine."""
         advice = entry.advice
         if self._is_english or isinstance(advice, Phrase):
             return self.say(advice)
         return self.fill(entry, entry.fitting_hint)
 
     def words(self, entry: Entry) -> str:
-        """Translate an entry. Unlike `say`, this writes dates and sizes in the reader's way even in English."""
+        """Translate an entry. Unlike `say`, this localises dates and sizes even in English."""
         translations = languages.load(self.language)
         if entry.counted_by:
             words = translations.plural(entry.words_for_one, entry.words, getattr(entry, entry.counted_by, 0))
@@ -108,35 +113,35 @@ class Locale:
         return entry.fill(words + more, self._formats(entry))
 
     def fill(self, entry: Entry, template: str) -> str:
-        """Translate one of an entry's templates, and put the entry's facts into it."""
+        """Translate one of an entry's templates and fill it in with the entry's values."""
         return entry.fill(self.tr(template), self._formats(entry))
 
     def size(self, size_bytes: int) -> str:
-        """Return a size such as "1.5 GB" or "1,5 Go"."""
+        """Format a size, such as "1.5 GB" or "1,5 Go"."""
         number, unit = round_size(size_bytes)
         return f"{self.number(number, is_grouped=False)}{NO_BREAK_SPACE}{self.tr(UNITS[unit])}"
 
     def day(self, at: int) -> str:
-        """Return a date such as "3 Feb 2026". `at` is in microseconds since 1970."""
+        """Format a date, such as "3 Feb 2026". `at` is in microseconds since 1970."""
         return self._date(self._local_time(at).date())
 
     def minute(self, at: int) -> str:
-        """Return a time such as "3 Feb 2026, 14:05 WAT"."""
+        """Format a date and time, such as "3 Feb 2026, 14:05 WAT"."""
         return f"{self.day(at)}, {self._local_time(at):%H:%M %Z}"
 
     def money(self, amount: int, currency: str) -> str:
-        """Return an amount such as "1,500 KES" or "1 500 FCFA"."""
+        """Format an amount of money, such as "1,500 KES" or "1 500 FCFA"."""
         return f"{self.number(amount)}{NO_BREAK_SPACE}{self.currency(currency)}"
 
     def number(self, value: float, *, is_grouped: bool = True) -> str:
-        """Return a number such as "1,500" or "1 500"."""
+        """Format a number, such as "1,500" or "1 500"."""
         from babel.numbers import format_decimal
 
         text = format_decimal(value, locale=conventions(self.language), group_separator=is_grouped)
         return text.replace(NARROW_SPACE, NO_BREAK_SPACE)
 
     def currency(self, code: str) -> str:
-        """Return what this reader calls the currency with an ISO 4217 code."""
+        """Return the label to show for an ISO 4217 currency code. For most currencies, it's the code itself."""
         return self.say(CURRENCY_NAMES.get(code, code))
 
     @property

@@ -1,8 +1,8 @@
-"""Decide which mail may leave while the day's budget runs short: admission control by priority.
+"""Decide which emails can be sent when the daily budget runs low (priority-based admission control).
 
-A mail service limits the mails of each day, and anybody can request sign-in codes. So the budget has an open part
-for anybody, and a reserve for existing accounts. Every mail has a rank. `RULES` says for each rank when its mails stop,
-and `route_of` says how a request for a code is answered.
+Email services limit the number of emails per day, and anyone can request sign-in codes. The budget is therefore split
+into an open part for anyone and a reserve for existing accounts. Every email has a rank. `RULES` defines the cut-off
+for each rank, and `route_of` decides how to respond to a request for a code.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    # The mails of the last 24 hours, counted by rank.
+    # The number of emails sent in the last 24 hours, by rank.
     Sent = Mapping[int, int]
 
 OLD_US = 30 * DAY_US
 
 
 class Rank(IntEnum):
-    """The importance of a mail, the highest first. `RULES` describes each rank. The numbers are stored."""
+    """An email's priority, highest first. `RULES` describes each rank. The numeric values are persisted."""
 
     OWN_DEVICE = 1
     PAYING = 2
@@ -40,15 +40,15 @@ class Rank(IntEnum):
 
 @dataclass(frozen=True)
 class Cap:
-    """A limit on a rank that anybody can reach, as shares of the budget's open part and of its reserve.
+    """A limit on a rank that anyone can trigger, expressed as fractions of the budget's open part and reserve.
 
-    It counts the mails of its rank, and unless `counts_lower_ranks` is False also those of all lower ranks.
+    Emails of that rank count towards the cap. So do those of all lower ranks, unless `counts_lower_ranks` is False.
     """
 
     of_open_part: Fraction
     of_reserve: Fraction = Fraction(0)
     counts_lower_ranks: bool = True
-    # With this, even the smallest reserve has one mail for the rank.
+    # Rounding up leaves one email for the rank even if the reserve is tiny.
     rounds_up: bool = False
 
     def max_mails(self, open_part: int, reserve: int) -> int:
@@ -58,14 +58,15 @@ class Cap:
 
 @dataclass(frozen=True)
 class Rule:
-    """The mails of a rank stop when only `leaves_percent` of the reserve is left, or when they reach their cap."""
+    """A rank's cut-off: sending stops when only `leaves_percent` of the reserve is left or the cap is reached."""
 
     mails: str
     leaves_percent: int
     cap: Cap | None = None
 
 
-# YOUNG leaves far more than the ranks above it, because an abuser fills each quiet day, and the next one may be busy.
+# YOUNG leaves far more of the reserve than the ranks above it, because an abuser will use up whatever is available on a
+# quiet day, and the next day may be busy.
 RULES = {
     Rank.OWN_DEVICE: Rule("sign-in codes for paying accounts on a device they've used before", 0),
     Rank.PAYING: Rule("other sign-in codes for paying accounts", 5),
@@ -91,7 +92,7 @@ RULES = {
 
 @dataclass(frozen=True)
 class Seniority:
-    """What an account has earned by its payments or its age: the ranks of its mails, and its daily share mails."""
+    """The email ranks and daily number of share emails that an account gets, based on its payments or age."""
 
     codes: Rank
     notices: Rank
@@ -118,14 +119,14 @@ def seniority(*, has_paid: bool, age_us: int, quota_bytes: int) -> Seniority:
 
 @dataclass(frozen=True)
 class Limit:
-    """At most `max_mails` mails with the ranks from `highest` to `lowest` may leave within 24 hours."""
+    """A limit of `max_mails` emails per 24 hours across the ranks from `highest` to `lowest`."""
 
     highest: Rank
     lowest: Rank
     max_mails: int
 
     def is_reached(self, sent: Sent, percent: int = 100) -> bool:
-        """Return whether the limit is used up to this percentage."""
+        """Return whether at least `percent` per cent of the limit has been used."""
         count = sum(mails for rank, mails in sent.items() if self.highest <= rank <= self.lowest)
         return 100 * count >= percent * self.max_mails
 
@@ -144,12 +145,12 @@ class MailBudget:
         return self.per_day - self.reserve
 
     def total_limit(self, rank: Rank) -> Limit:
-        """Return the limit on all mails together at which those of this rank stop."""
+        """Return the limit on total emails (of all ranks) at which emails of this rank are cut off."""
         left_to_higher_ranks = self.reserve * RULES[rank].leaves_percent // 100
         return Limit(min(Rank), max(Rank), self.per_day - left_to_higher_ranks)
 
     def limits(self, rank: Rank) -> list[Limit]:
-        """Return all limits on a mail of this rank."""
+        """Return all the limits that apply to an email of this rank."""
         cap = RULES[rank].cap
         if cap is None:
             return [self.total_limit(rank)]
@@ -162,39 +163,39 @@ class MailBudget:
 
 
 class Route(Enum):
-    """How a request for a sign-in code is answered."""
+    """How to handle a request for a sign-in code."""
 
-    # The code is mailed, whoever has the address.
+    # Email the code, whether or not the address has an account.
     OPEN = auto()
-    # The same, as one of the first codes of the caller's network.
+    # Like OPEN, but counted as one of the first codes of the day for the caller's network.
     FIRST = auto()
-    # The code is mailed because the address has an account.
+    # Email the code because the address has an account.
     RESERVE = auto()
-    # Nothing is mailed, but the caller gets the answer of RESERVE, and so does not learn who has an account.
+    # Send nothing, but respond as for RESERVE so that the caller can't tell who has an account.
     NO_MAIL = auto()
     REFUSED = auto()
 
 
 @dataclass(frozen=True)
 class CodeRequest:
-    """What is known about a request for a sign-in code."""
+    """The details of a sign-in code request that determine its route."""
 
-    # That of the address's account, or None if it has none.
+    # The seniority of the account with this email address, or None if there's no such account.
     seniority: Seniority | None
-    # The caller's device has verified this address before.
+    # Whether the caller's device has verified this email address before.
     is_known_device: bool
-    # The caller's IP address has not used up its share of the open part.
+    # Whether the caller's IP address still has some of its share of the open part left.
     may_use_open_part: bool = True
-    # The caller's network has not had its first codes of the day.
+    # Whether the caller's network still has any of its first codes of the day left.
     may_be_first: bool = True
-    # Neither the caller nor the mailbox has used up its share of the reserve.
+    # Whether both the caller and the mailbox still have some of their share of the reserve left.
     may_use_reserve: bool = True
-    # The caller's network has left several codes from the reserve unused.
+    # Whether the caller's network has left several codes from the reserve unused.
     is_wasteful: bool = False
 
     @property
     def own_rank(self) -> Rank | None:
-        """The rank that the address's account gives to the code."""
+        """The rank that the code gets from the account with this email address, if there is one."""
         if self.seniority is None:
             return None
         if self.seniority is PAYING and self.is_known_device:
@@ -203,19 +204,19 @@ class CodeRequest:
 
 
 def route_of(request: CodeRequest, budget: MailBudget, sent: Sent) -> Route:
-    """Decide how a request for a sign-in code is answered. The first case that applies wins.
+    """Decide how to handle a request for a sign-in code. The first case that applies wins.
 
-    The code comes from the open part of the budget if that has mails left for this caller. Once the open part is used
-    up, a network still gets its first codes of the day. All other requests need the reserve, which mails only to
-    existing accounts. NO_MAIL looks like success to the caller, so that nobody learns who has an account. `sent` counts
-    the mails of the last 24 hours by rank.
+    The code comes from the open part of the budget if that has emails left for this caller. Once the open part is used
+    up, each network still gets its first codes of the day. All other requests need the reserve, which only sends to
+    existing accounts. NO_MAIL looks like success to the caller, so no one can find out who has an account. `sent` is
+    the number of emails in the last 24 hours, by rank.
     """
     is_own_rank_open = request.own_rank is not None and budget.allows(request.own_rank, sent)
     if budget.allows(Rank.NEWCOMER, sent):
         if request.may_use_open_part:
             return Route.OPEN
     elif request.may_be_first and budget.allows(Rank.FIRST, sent):
-        # A known device that gets its code from the reserve leaves its network's first codes to newcomers.
+        # If a known device can get its code from the reserve, save the network's first codes for newcomers.
         needs_first_code = not (request.is_known_device and is_own_rank_open)
         if needs_first_code:
             return Route.FIRST
@@ -228,29 +229,29 @@ def route_of(request: CodeRequest, budget: MailBudget, sent: Sent) -> Route:
 def reserve_limits(request: CodeRequest, budget: MailBudget) -> list[Limit]:
     """Return the limits at which a caller is told that the reserve is closed.
 
-    For an unknown device they must not depend on the account, or a refusal would show a stranger who has one.
+    For an unknown device, the limits must not depend on the account. Otherwise a rejection would reveal who has one.
 
-    The caller is refused as soon as one of them is reached. `is_wasteful` means that the caller's network has left
-    several codes from the reserve unused, so its requests stop earlier.
+    The caller is rejected as soon as any of the limits is reached. `is_wasteful` means that the caller's network has
+    left several codes from the reserve unused, so its requests are cut off earlier.
     """
     if request.is_known_device:
         return budget.limits(request.own_rank or Rank.NEWCOMER)
-    # Somebody who knows many customers' addresses could otherwise hold up receipts, and the codes of all others.
+    # Otherwise, someone who knows many customers' email addresses could block receipts and everyone else's codes.
     if request.is_wasteful:
         return [budget.total_limit(Rank.YOUNG)]
     return budget.limits(Rank.PAYING)
 
 
 def counted_rank(request: CodeRequest, route: Route, budget: MailBudget, sent: Sent) -> Rank:
-    """Return the rank under which a mailed code counts.
+    """Return the rank to count an emailed code under.
 
-    `own_rank` is the rank that the address's account gives, or None without an account. A lower number is a higher
-    rank, so the ranks below YOUNG belong to paying and old accounts.
+    `own_rank` is the rank that comes from the address's account, or None if it has no account. A lower number means a
+    higher rank, so the values below YOUNG belong to paying and old accounts.
     """
     own_rank = request.own_rank
     if own_rank is not None and route is Route.RESERVE:
         return own_rank
-    # The sign-ins of established accounts do not count against the caps, which are there for newcomers.
+    # The caps are meant for newcomers, so sign-ins by established accounts don't count towards them.
     if own_rank is not None and own_rank < Rank.YOUNG and budget.allows(own_rank, sent):
         return own_rank
     return Rank.FIRST if route is Route.FIRST else Rank.NEWCOMER

@@ -1,6 +1,7 @@
-"""Name the topics of mail that a reader can stop, each without the other. Codes, receipts and warnings have no topic.
+"""Define the email topics that users can unsubscribe from individually. Codes, receipts and warnings have no topic.
 
-A subscription is one topic at one mailbox. Its key names both without revealing the address, so it can stand in a link.
+A subscription is one topic for one mailbox. Its key identifies both without revealing the email address, so it's safe
+to put in a link.
 """
 
 from dataclasses import dataclass
@@ -13,16 +14,17 @@ UNSUBSCRIBE_PATH = "/unsubscribe"
 
 @dataclass(frozen=True)
 class MailTopic:
-    # The keys of this topic's subscriptions begin with this. The page words its question by it.
+    # The prefix of this topic's subscription keys. The web app uses it to choose the wording of its confirmation
+    # prompt.
     key_prefix: str
-    # This is the last paragraph of a mail.
+    # The last paragraph of each email.
     footer: Message
 
     def subscription_key(self, email: str) -> str:
         return self.key_prefix + mailbox_digest(email)
 
 
-# This prefix must stay empty, because the links in mails of release 0.4.0 have none.
+# This prefix must stay empty, because the links in emails sent by release 0.4.0 don't have one.
 SHARES = MailTopic(
     key_prefix="",
     footer=Message("Unsubscribe from emails about shares: {link}"),

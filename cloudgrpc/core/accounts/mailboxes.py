@@ -1,4 +1,4 @@
-"""Recognize the addresses that lead to one mailbox."""
+"""Recognise email addresses that deliver to the same mailbox."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import hashlib
 
 SAME_DOMAINS = {"googlemail.com": "gmail.com", "protonmail.com": "proton.me", "pm.me": "proton.me"}
 
-# These providers say that they ignore dots. Elsewhere, j.oe and joe are two people.
+# Providers that say they ignore dots. Everywhere else, j.oe and joe are different people.
 IGNORING_DOTS = {"gmail.com", "proton.me"}
 
 
 def mailbox(email: str) -> str:
-    """Return one name for all spellings that reach the same person, such as those with a +tag."""
+    """Return the canonical form shared by all of a mailbox's addresses, such as those with a +tag."""
     name, _, domain = email.lower().rpartition("@")
     name = name.partition("+")[0]
     domain = SAME_DOMAINS.get(domain, domain)

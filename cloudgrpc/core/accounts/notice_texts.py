@@ -1,4 +1,6 @@
-"""Write the mail or the SMS that brings notices to a customer. The module `notices` has the words of each kind."""
+"""Build the emails and SMS messages that deliver notifications to customers. The wording of each kind is in
+`notices`.
+"""
 
 from collections.abc import Sequence
 
@@ -8,17 +10,17 @@ from cloudgrpc.core.accounts.notices import NOTICES, Notice
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.languages import ENGLISH
 
-# A mail lists this many notices, and only counts the others.
+# The maximum number of notifications listed in an email. The rest are only shown as a count.
 MAX_LINES = 50
 
 
 def write_mail(
     kind: str, notices: Sequence[Notice], locale: Locale, page: str, mail_token: str, *, site: SiteSettings
 ) -> tuple[str, str]:
-    """Return the subject and the text of one mail for several notices of a kind.
+    """Return the subject and body of a single email for several notifications of the same kind.
 
-    If the reader's language is unknown, the mail may have two. `page` is the address of the drive's page, or "".
-    `mail_token` goes into the link that stops the mails of the notices' topic, if they have one.
+    If the recipient's language is unknown, the email may be in two languages. `page` is the web app's URL, or "".
+    `mail_token` goes into the unsubscribe link if the notifications have a topic.
     """
     notice_type = NOTICES[kind]
     subjects = []
@@ -37,7 +39,7 @@ def write_mail(
 
 
 def _listed(notices: Sequence[Notice], locale: Locale) -> str:
-    """Return an indented line for each of the first notices, and the number of the others."""
+    """Return an indented line for each of the first `MAX_LINES` notifications, then a count of the rest."""
     lines = [notice.line(locale) for notice in notices[:MAX_LINES]]
     if len(notices) > MAX_LINES:
         lines.append(f"… +{len(notices) - MAX_LINES}")
@@ -45,7 +47,7 @@ def _listed(notices: Sequence[Notice], locale: Locale) -> str:
 
 
 def write_sms(notice: Notice, locale: Locale, page: str, site: SiteSettings) -> str:
-    """Return the text of one SMS. A long notice is cut, but its link never is."""
+    """Return the text of a single SMS. A long notification is truncated, but its link never is."""
     if not sms_text.is_writable(locale.tr(notice.subject)):
         locale = Locale(ENGLISH, locale.zone)
     link = f" {page}{notice.page_for(site)}" if page else ""

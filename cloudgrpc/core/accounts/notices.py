@@ -1,4 +1,6 @@
-"""List the notices to customers. Each goes by mail, into the page, to the sync apps, and perhaps by SMS."""
+"""Define the notifications for customers. Each goes out by email, to the web app and sync apps, and sometimes
+by SMS.
+"""
 
 import json
 from typing import ClassVar
@@ -13,33 +15,38 @@ from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 
 
 class Notice(Entry):
-    """`words` is its line. A mail lists the lines of all waiting notices with one code."""
+    """The base class for notifications.
+
+    `words` is the template for the notification's line. An email lists the lines of all queued notifications with the
+    same code.
+    """
 
     formats: ClassVar = units.FORMATS | {"number": Locale().number, "currency": Locale().currency}
     shown_in = Shown.PAGE
     may_omit_facts = False
-    # A shorter line for the list under the bell. Without it, the list shows the mail's line.
+    # A shorter line for the in-app notification list. If empty, the list shows the email's line.
     summary: ClassVar[str] = ""
-    # These two have no facts, so nothing that people typed goes into a header.
+    # The subject and closing have no placeholders, so user input never ends up in a header.
     subject: ClassVar[str]
     closing: ClassVar[str]
     page: ClassVar[str] = "/"
-    # These replace `closing` and `page` on a drive that sells nothing. The operator's contact follows the closing.
+    # Used instead of `closing` and `page` on a server that doesn't sell storage. The admin's contact details are
+    # appended to the closing.
     closing_without_shop: ClassVar[str] = ""
     page_without_shop: ClassVar[str] = ""
-    # With None, the notice has the rank of its reader's warnings.
+    # If None, the notification has the same rank as the recipient's warnings.
     rank: ClassVar[Rank | None] = None
-    # Such a notice also goes by SMS.
+    # Whether the notification is also sent by SMS.
     is_costly: ClassVar[bool] = False
-    # If the account gets a new address while the notice waits, the notice goes there.
+    # Whether a queued notification goes to the new address if the account's email address changes.
     follows_account: ClassVar[bool] = True
     give_up_days: ClassVar[int] = 3
-    # The reader can stop the mails of a notice that has a topic. The notice is still listed under the bell.
+    # Users can unsubscribe from the emails for a notification that has a topic. It still appears in the in-app list.
     topic: ClassVar[mail_topics.MailTopic | None] = None
 
     @classmethod
     def closing_for(cls, site: SiteSettings, locale: Locale) -> str:
-        """Return what the reader can do on this drive."""
+        """Return the closing paragraph, which says what the recipient can do on this server."""
         if site.sells or not cls.closing_without_shop:
             return locale.tr(cls.closing)
         closing = locale.tr(cls.closing_without_shop)
@@ -64,24 +71,26 @@ class Notice(Entry):
         return _one_line(locale.words(self))
 
     def listed_line(self, locale: Locale) -> str:
-        """Return the line for the list under the bell, in the page and in the apps."""
+        """Return the line for the notification list in the web app and the sync apps."""
         return _one_line(locale.fill(self, self.summary)) if self.summary else self.line(locale)
 
 
 def _one_line(text: str) -> str:
-    """Turn the line breaks and invisible characters that facts may contain into spaces."""
+    """Replace line breaks and invisible characters, which placeholder values may contain, with spaces."""
     return "".join(letter if letter.isprintable() or letter == NO_BREAK_SPACE else " " for letter in text)
 
 
 class Worded(Notice):
-    """The line of a notice that an earlier release has queued without its facts."""
+    """A notification that an earlier release queued as ready-made text, without its placeholder values."""
 
     words = "{text}"
     text: str
 
 
 class Shared(Notice):
-    """`name`: "" if the owner may not put words into a mail."""
+    """An item was shared with the recipient. `name` is "" if the owner isn't allowed to put their own text in
+    an email.
+    """
 
     code = "shared"
     topic = mail_topics.SHARES
@@ -175,7 +184,9 @@ class LinkNeedsCheck(Notice):
 
 
 class SharedAgain(Notice):
-    """`path` is a file that is back in a share, or a shared folder to which a whole subfolder has returned."""
+    """`path` is either a file that has reappeared in a share, or a shared folder in which a whole subfolder has
+    reappeared.
+    """
 
     code = "shared_again"
     words = "{path}"
@@ -382,7 +393,7 @@ class Receipt(Notice):
         "[No. {number}][{number:unless}Test] · {paid_at:minute} · {tier_name}, {bytes:size} · [from {from_at:minute} "
         "to {until_at:minute}][{until_at:unless}forever] · {amount_xaf:number}\xa0{currency:currency}[ · {seller}]"
     )
-    # The whole receipt is one tap further, on the page of the storage.
+    # The full receipt is one tap away, on the Storage page.
     summary = (
         "[{number:unless}Test: ]{amount_xaf:number}\xa0{currency:currency} for {bytes:size}, [until "
         "{until_at:day}][{until_at:unless}forever]"
@@ -401,7 +412,7 @@ class Receipt(Notice):
 
 
 class GiftReceipt(Notice):
-    """The receipt of a gift. It lacks the code, because a waiting mail is stored in the database."""
+    """The receipt for a gift. It leaves out the voucher code, because queued emails are stored in the database."""
 
     code = "gift_receipt"
     page = "/storage"
@@ -433,7 +444,7 @@ class GiftRefunded(Notice):
 
 
 class Ordered(Notice):
-    """An order that its buyer pays by a transfer. She may read this long after she has paid."""
+    """An order to be paid by transfer. The customer may read this long after they've paid."""
 
     code = "ordered"
     page = "/storage"
@@ -457,7 +468,7 @@ class Ordered(Notice):
 
 
 class ClaimRefused(Notice):
-    """At most one of `is_missing`, `is_used` and `returned_amount` is set. `reason` is in the operator's words."""
+    """At most one of `is_missing`, `is_used` and `returned_amount` is set. `reason` is written by the admin."""
 
     code = "claim_refused"
     page = "/storage"
@@ -518,7 +529,8 @@ class OverQuota(Notice):
         "within the limit: first the trash, then your newest files. To avoid this, buy more storage, or download some "
         "files and then delete them from your drive."
     )
-    # Such a drive deletes nothing, so this warning dates from the time when it sold.
+    # A server that doesn't sell storage never deletes files over the quota, so this warning must date from when it did
+    # sell.
     closing_without_shop = (
         "This warning no longer applies, and your files won't be deleted. Ask the admin for more storage."
     )
@@ -574,7 +586,7 @@ class Removed(Notice):
 
 
 class Alerted(Notice):
-    """The summary of an alert, for the operator of a drive without mail. `text` is its English."""
+    """An alert summary for the admin of a server that doesn't send email. `text` is the English version."""
 
     code = "alerted"
     words = "{text}"
@@ -582,7 +594,8 @@ class Alerted(Notice):
     subject = "An alert about your server"
     closing = "Open the admin console at /admin to see the current status and what to do next."
     text: str
-    # This is `alerts.Changes` as JSON, from which the list words the summary. Releases up to 0.5.0 stored none.
+    # `alerts.Changes` as JSON, which the notification list uses to build the summary. Not stored by releases up to
+    # 0.5.0.
     changes: str = ""
 
 
@@ -591,14 +604,14 @@ class Announced(Notice):
     topic: ClassVar[mail_topics.MailTopic | None] = mail_topics.ANNOUNCEMENTS
     words = "{text_en}"
     page = "/notices"
-    # This notice waits long, because the mail budget may need weeks to reach all customers.
+    # Announcements stay queued for a long time, because the email budget may take weeks to reach all customers.
     rank = Rank.NEWS
     give_up_days = 60
     subject = "A message from the admin"
     closing = "This message is from the admin of your storage service."
     text_en: str
     text_fr: str
-    # These are the texts in further languages, by their codes.
+    # The text in other languages, keyed by language code.
     translations: dict[str, str] | None = None
 
     def line(self, locale: Locale) -> str:
@@ -607,7 +620,10 @@ class Announced(Notice):
 
 
 class AnnouncedEssential(Announced):
-    """An announcement that nobody may miss, such as new terms or a closure. Without a topic, it cannot be stopped."""
+    """An announcement that everyone must see, such as new terms or a closure.
+
+    It has no topic, so users can't unsubscribe from it.
+    """
 
     code = "announced_essential"
     topic = None
@@ -616,10 +632,9 @@ class AnnouncedEssential(Announced):
 
 NOTICES = Notice.entries()
 
-# These are the codes of both kinds of announcement.
 ANNOUNCEMENT_CODES = tuple(Announced.entries())
 
-# These codes also name the kinds of countdowns.
+# These codes are also used as countdown kinds.
 OVER_QUOTA = OverQuota.code
 IDLE = Idle.code
 

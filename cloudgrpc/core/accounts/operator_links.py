@@ -1,4 +1,4 @@
-"""Write and read the sign-in links that an operator gives to a person, for one use and without any mail."""
+"""Build and parse the single-use sign-in links that an admin can give to a user without sending an email."""
 
 from __future__ import annotations
 
@@ -10,21 +10,22 @@ from cloudgrpc.core.accounts.otp import check_email
 
 VALID_US = 3600 * 1_000_000
 
-# These 80 bits cannot be guessed online, and their 16 letters can still be typed where a code is asked for.
+# 80 bits can't be guessed online, and the resulting 16 characters are still short enough to type into a code field.
 SECRET_BYTES = 10
 
-# A pairing code is written and typed in the same way, but has 12 letters.
+# Pairing codes use the same format, but have 12 characters.
 _CODE = re.compile(r"(?:.*[#&]code=)?([a-z2-7]{16}|[a-z2-7]{12})")
 
-# A code has neither of these digits, so somebody who types one has misread a letter.
+# Codes never contain 0 or 1, so anyone who types these digits has misread a letter.
 _LOOKALIKES = str.maketrans("01", "ol")
 
-# A person without an e-mail address gets one in this domain. RFC 2606 reserves it, so nobody can ever own the mailbox.
+# The domain of the placeholder addresses given to users who have no email address. RFC 2606 reserves it, so no one can
+# ever own such a mailbox.
 NO_MAIL_DOMAIN = "no-mail.invalid"
 
 
 def address_of(typed: str) -> str:
-    """Return the address for an e-mail address, or for a plain user name such as "lea". Raises: InvalidField."""
+    """Parse an email address, or a plain user name such as "lea", into an address. Raises: InvalidField."""
     return check_email(expand_user_name(typed))
 
 
@@ -33,7 +34,7 @@ def is_user_name(typed: str) -> bool:
 
 
 def expand_user_name(typed: str) -> str:
-    """Return the address that a user name stands for. Any other text only loses the spaces around it."""
+    """Expand a user name into its email address. Any other text is only stripped of surrounding spaces."""
     text = typed.strip()
     return f"{text.lower()}@{NO_MAIL_DOMAIN}" if is_user_name(text) else text
 
@@ -47,17 +48,20 @@ def code_of(secret: bytes) -> str:
 
 
 def in_groups(code: str) -> str:
-    """Return a code as people read it out, such as abcd-efgh-ijkl-mnop."""
+    """Split a code into groups that are easy to read out, such as abcd-efgh-ijkl-mnop."""
     return "-".join(re.findall("....", code))
 
 
 def code_in(typed: str) -> str:
-    """Return the code in a pasted link or in typed groups, or "" if the text is neither."""
+    """Extract the code from a pasted link or a typed code. Return "" if the text is neither."""
     joined = re.sub(r"[\s-]", "", typed).lower()
     found = _CODE.fullmatch(joined.translate(_LOOKALIKES))
     return found[1] if found else ""
 
 
 def url_of(page: str, address: str, code: str) -> str:
-    """Return the link. Browsers send a fragment to no server, so neither a log nor a link preview sees the code."""
+    """Build the sign-in link.
+
+    Browsers never send the fragment to a server, so the code can't leak into logs or link previews.
+    """
     return f"{page.rstrip('/')}/signin#for={quote(address, safe='@')}&code={code}"

@@ -1,4 +1,4 @@
-"""Define the roles of admin keys, with which operators manage the cluster, and check the names of these keys."""
+"""Define the roles of the admin keys used to manage the cluster, and validate key names."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from enum import StrEnum
 from cloudgrpc.core import faults
 from cloudgrpc.errors import InvalidField
 
-# A sign-in to the console lasts at most this long.
+# The maximum length of an admin console session.
 CONSOLE_SESSION_S = 12 * 3600
 
 OWN_KEY = "the gateway's own key"
@@ -19,11 +19,11 @@ NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 class Role(StrEnum):
     """The permissions of an admin key. Each role includes the permissions of the roles listed before it."""
 
-    # This role may read everything.
+    # Can view everything.
     VIEW = "view"
-    # This role may also make changes.
+    # Can also make changes.
     OPERATE = "operate"
-    # This role may also manage admin keys and give access to files. Only the gateway's own key has it.
+    # Can also manage admin keys and grant access to files. Only the gateway's own key has this role.
     OWN = "own"
 
 

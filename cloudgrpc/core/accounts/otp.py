@@ -1,4 +1,4 @@
-"""Check sign-in codes, their links, and e-mail addresses."""
+"""Validate sign-in codes and email addresses, and build sign-in links."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from cloudgrpc.errors import InvalidField
 MAX_ATTEMPTS = 5
 VALID_US = 5 * 60 * 1_000_000
 PROOF_VALID_US = 10 * 60 * 1_000_000
-# A client that sends no verification token is recognized by its network connection, but only for this short time. Such
-# clients enroll right after they have verified the address.
+# A client that doesn't send a verification token is recognised by its network connection instead, but only briefly.
+# Such clients enrol right after verifying the email address.
 PEER_PROOF_VALID_US = 60 * 1_000_000
 
 # Stricter than RFC 5322 on purpose: no quoting, no comments, one @, a domain with a dot.
@@ -30,9 +30,9 @@ class Verdict(Enum):
 
 @dataclass(frozen=True)
 class SentCode:
-    """A sign-in code as the database stores it.
+    """A sign-in code as stored in the database.
 
-    `attempts` counts the wrong entries so far. `expires_at` is in microseconds since 1970.
+    `attempts` is the number of wrong attempts so far. `expires_at` is in microseconds since 1970.
     """
 
     digest: str
@@ -45,7 +45,7 @@ class SentCode:
 
 
 def check_code(sent: SentCode | None, typed_digest: str, now: int) -> Verdict:
-    """Return whether a typed code is right (OK), wrong, or can no longer be used (SPENT).
+    """Return whether a typed code is correct (OK), wrong, or no longer usable (SPENT).
 
     The caller must record the attempt.
     """
@@ -55,27 +55,29 @@ def check_code(sent: SentCode | None, typed_digest: str, now: int) -> Verdict:
 
 
 def sign_in_link(page: str, token: str) -> str:
-    """Return the link for a mail. `page`: the address of the drive's page.
+    """Build the sign-in link for an email. `page` is the web app's URL.
 
-    Browsers send a fragment to no server. The address is left out on purpose: the link works only for somebody who
-    names it, so neither for a mail scanner nor for a victim to whom it was forwarded. So is the path, because anybody
-    can request a mail and must not choose where it leads.
+    Browsers never send the fragment to a server. The email address is left out on purpose: the link only works for
+    someone who supplies the address, so it won't work for an email scanner or for a victim it was forwarded to. The
+    destination path is left out too, because anyone can request an email and must not be able to choose where it leads.
     """
     return f"{page}/signin#.{token}"
 
 
 def check_email(email: str, field: str = "email") -> str:
-    """Return an e-mail address in lower case and without outer spaces, as it is stored. Raises: InvalidField.
+    """Return an email address as it's stored: in lower case, with no surrounding spaces.
 
-    `field` names the request's field in the error. The pattern is stricter than RFC 5322: it allows no quoting and no
-    comments.
+    `field` is the request field to name in the error. The pattern is stricter than RFC 5322: it doesn't allow quoting
+    or comments.
+
+    Raises: InvalidField.
     """
     normalized = email.strip().lower()
     if (
         len(normalized.encode("utf-8", "surrogatepass")) > EMAIL_BYTES
         or not EMAIL.match(normalized)
         or not normalized.isprintable()
-        # Mail programs would decode this as an encoded word (RFC 2047).
+        # Email clients would decode this as an encoded word (RFC 2047).
         or "=?" in normalized
     ):
         raise InvalidField(field=field, reason=faults.NotEmail())

@@ -1,7 +1,7 @@
-"""Handle the texts that an operator writes herself in several languages: terms, announcements and the sign-in text.
+"""Handle the custom texts that an admin writes in several languages: terms, announcements and the sign-in text.
 
-The first two have a released field for English and one for French, and a map for all further languages. The sign-in
-text has one released field, so its map also holds French.
+Terms and announcements have released fields for English and French, plus a map for all other languages. The sign-in
+text has only one released field, so its map includes French.
 """
 
 from collections.abc import Iterable, Mapping
@@ -21,13 +21,18 @@ def further_languages() -> list[str]:
 
 
 def by_language(english: str, french: str, translations: Mapping[str, str]) -> dict[str, str]:
-    """Return the texts that are not empty by the codes of their languages, English first."""
+    """Return the non-empty texts keyed by language code, with English first."""
     texts = {languages.ENGLISH: english, FRENCH: french, **dict(sorted(translations.items()))}
     return {code: text for code, text in texts.items() if text}
 
 
 def check_languages(field: str, codes: Iterable[str], allowed: list[str]) -> None:
-    """Check the keys of a map of texts, because nobody could read one in another language. Raises: InvalidField."""
+    """Check that a map of texts only uses the allowed language codes.
+
+    No one would ever see a text in any other language.
+
+    Raises: InvalidField.
+    """
     if not set(codes) <= set(allowed):
         listed = ", ".join(allowed) or "there are none"
         raise InvalidField(

@@ -1,8 +1,8 @@
-"""Choose the rate limits of callers without a session, so that one of them cannot use up those of a whole address.
+"""Define rate limits for signed-out callers, so that one caller can't use up the limits of a whole IP address.
 
-A mobile carrier puts thousands of people behind one address. So failures count first against a party: a device token,
-or else a gRPC connection. Anybody can get a new one of these, so the address has a limit too, which is far higher.
-Its callers with and without a token count separately.
+Mobile networks put thousands of people behind one IP address, so failures count against a "party" first: the device
+token if there is one, or otherwise the gRPC connection. Anyone can get a new token or connection, so the IP address
+also has a limit, which is much higher. At each IP address, callers with and without a token are counted separately.
 """
 
 from __future__ import annotations
@@ -18,33 +18,36 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
-# This many parties must guess at full speed to lock their address out.
+# The number of parties that would have to guess at full speed to lock out their IP address.
 GUESSERS = 25
 
-# The same holds for requests of sign-in codes, which honest people often leave unused.
+# The equivalent for sign-in code requests. Legitimate users often leave their codes unused.
 REQUESTERS = 50
 
-# A party may always make this many calls, however low the limit of its address is.
+# The minimum hourly limit for a party, however low the limit for its IP address is.
 MIN_PER_HOUR = 60
 
-# An address may always cause this many mails, however small the mail budget is.
+# The minimum daily email limit for an IP address, however small the email budget is.
 MIN_MAILS_PER_DAY = 100
 
-# These are daily limits for one network, while only the reserve of the budget is left.
+# Daily limits per network, which apply when only the budget's reserve is left.
 FIRST_MAILS = 2
 UNUSED_BEFORE_RECEIPTS = 3
 
-# A lower limit than this is not halved, because that would stop honest people.
+# Limits lower than this aren't halved, because that would block legitimate users.
 MIN_DIVIDED = 10
 
-# A mailbox gets a burst of codes from the reserve and then one every two hours. One party gets fewer, in a day.
+# A mailbox gets a burst of codes from the reserve, then one every two hours. A single party has a lower, daily limit.
 RESERVE_AT_ONCE = 8
 RESERVE_EVERY_US = DAY_US // 12
 RESERVE_OF_PARTY = 5
 
 
 def wrong_guesses(what: str, visitor: Visitor, count: int) -> list[RateLimit]:
-    """Return the limits for `count` wrong secrets an hour. Callers that nothing tells apart are one party."""
+    """Return the limits that allow `count` wrong guesses per hour.
+
+    Callers that can't be told apart count as a single party.
+    """
     return [
         per_hour(f"{what} by {visitor.party or visitor.host}", count),
         per_hour(f"{what} by {_neighbours(visitor)}", count * GUESSERS),
@@ -52,9 +55,10 @@ def wrong_guesses(what: str, visitor: Visitor, count: int) -> list[RateLimit]:
 
 
 def subject(email: str, visitor: Visitor) -> str:
-    """Return the name under which the code and the limits of an e-mail address are kept.
+    """Return the key under which an email address's code and rate limits are stored.
 
-    Devices that have verified the address before have their own, which strangers can neither use up nor spoil.
+    Devices that have verified the address before get a separate key, so other callers can't use up their limits or
+    invalidate their code.
     """
     return on_known_devices(email) if visitor.has_verified(email) else email
 
@@ -65,22 +69,22 @@ def on_known_devices(email: str) -> str:
 
 @dataclass(frozen=True)
 class SignInLimit:
-    """The hourly limits of one step of a sign-in, such as "codes" or "tries"."""
+    """The hourly limits for one step of signing in, such as "codes" or "tries"."""
 
     what: str
     per_email: int
     per_address: int
 
     def for_all(self, email: str, visitor: Visitor) -> RateLimit:
-        """Return the limit that every call counts against."""
+        """Return the limit that every request counts against."""
         return per_hour(f"{self.what} {subject(email, visitor)}", self.per_email)
 
     def for_failures(self, email: str, visitor: Visitor) -> list[RateLimit]:
-        """Return the limits that a call counts against until its code turns out right.
+        """Return the limits that a request counts against until its code proves to be correct.
 
-        They count by mailbox, so that other spellings of an address share one limit, and by IP address and party. A
-        device that has verified this e-mail address before has none, and neither has a caller whose IP address is
-        unknown.
+        They apply per mailbox (so that all spellings of an email address share one limit), per IP address and per
+        party. There are no such limits for a device that has verified this email address before, or for a caller whose
+        IP address is unknown.
         """
         if visitor.has_verified(email) or not visitor.host:
             return []
@@ -91,7 +95,7 @@ class SignInLimit:
         ]
         if party := visitor.party:
             rules.append(per_hour(f"{self.what} by {party}", max(MIN_PER_HOUR, self.per_address // REQUESTERS)))
-            # One stranger may use only half of the limit, which leaves the other half to the owner.
+            # A single party can only use half of the limit, which leaves the other half for the mailbox's owner.
             if self.per_email >= MIN_DIVIDED:
                 rules.append(per_hour(f"{to_mailbox} by {party}", self.per_email // 2))
         return rules
@@ -99,13 +103,13 @@ class SignInLimit:
 
 @dataclass(frozen=True)
 class UnusedMails:
-    """The daily limits that keep a caller from wasting the budget of mails. Known devices have none."""
+    """The daily limits that stop a caller from wasting the email budget. Known devices are exempt."""
 
     of_party: list[RateLimit]
-    # Beyond these limits, the callers of an address are served from the reserve.
+    # Once these limits are reached, callers at the IP address are served from the reserve.
     of_address: list[RateLimit]
     from_reserve: list[RateLimit]
-    # Beyond these limits, the address's codes from the reserve rank below receipts.
+    # Once these limits are reached, the network's codes from the reserve rank below receipts.
     before_receipts: list[RateLimit]
 
     @property
@@ -117,11 +121,11 @@ NO_LIMITS = UnusedMails([], [], [], [])
 
 
 def unused_mails(email: str, visitor: Visitor, budget: int) -> UnusedMails:
-    """Return the daily limits on the codes that a caller requests and nobody uses.
+    """Return the daily limits on codes that a caller requests but no one uses.
 
-    They keep one caller from wasting the mail budget. `budget` is the number of mails a day that are not kept in
-    reserve. One IP address may waste half of these, and one party an eighth. A device that has verified this e-mail
-    address before has no limits, and neither has a caller whose IP address is unknown.
+    These stop a single caller from wasting the email budget. `budget` is the number of emails per day outside the
+    reserve. One IP address can waste half of them, and one party an eighth. There are no limits for a device that has
+    verified this email address before, or for a caller whose IP address is unknown.
     """
     if visitor.has_verified(email) or not visitor.host:
         return NO_LIMITS
@@ -135,15 +139,15 @@ def unused_mails(email: str, visitor: Visitor, budget: int) -> UnusedMails:
 
 
 def first_mails(visitor: Visitor) -> RateLimit:
-    """Return the limit on the codes for anybody that a network still gets after others have used up the rest."""
+    """Return the limit on codes to any address that a network still gets once the open part is used up."""
     return per_day(f"first mails at {_network(visitor)}", FIRST_MAILS)
 
 
 def reserve_requests(email: str, visitor: Visitor) -> list[RateLimit]:
-    """Return the limits on the codes that one mailbox gets from the reserve of the mail budget.
+    """Return the limits on the codes that one mailbox can get from the email budget's reserve.
 
-    The reserve is kept for existing accounts. Without these limits, anybody who knows one customer's address could use
-    it up. Devices that have verified the address count separately, so that strangers cannot lock the owner out.
+    The reserve is for existing accounts. Without these limits, anyone who knows a customer's email address could use it
+    up. Devices that have verified the address are counted separately, so that other callers can't lock the owner out.
     """
     name = f"reserve {mailbox(email)}"
     if visitor.has_verified(email):
@@ -155,7 +159,7 @@ def reserve_requests(email: str, visitor: Visitor) -> list[RateLimit]:
 
 
 def _network(visitor: Visitor) -> str:
-    """Return the IPv4 address, or the IPv6 /48, since one home can have all 65,536 of its /64 networks."""
+    """Return the IPv4 address, or the IPv6 /48, since a single home can have all 65,536 /64s in it."""
     try:
         return str(ipaddress.IPv6Network(visitor.host).supernet(new_prefix=48))
     except ValueError:

@@ -1,19 +1,20 @@
-"""Decide what fits into an account's quota, and limit the sum of all accounts' quotas.
+"""Decide what fits in an account's quota, and limit the total quota across all accounts.
 
-Every version but the extra ones counts with its size, also in the trash. A change counts by what it adds, less the old
-versions that it pushes out. An unfinished upload reserves its whole size, and has a credit for the versions that its
-commit will push out. The credit ends as soon as the file loses a version in another way.
+Every version counts towards the quota, even in the trash, except for the extra versions. A change is charged for what
+it adds, minus the old versions that it evicts. An unfinished upload reserves its full size, and gets a credit for the
+versions that its commit will evict. The credit ends as soon as the file loses a version in any other way.
 
-The owner's new version may exceed the quota by what the file's versions hold, including the one that it replaces. With
-`auto_free`, any change by the owner may also exceed it by what the trash and all older versions hold. That overdraft
-is repaid when the change is stored. Until then, an upload has it as a credit that has ended.
+A new version uploaded by the owner may exceed the quota by the total size of the file's versions, including the one it
+replaces. With `auto_free`, any change by the owner may also exceed the quota by the size of the trash and all previous
+versions. This overdraft is repaid when the change is stored. Until then, it's recorded on the upload as an ended
+credit.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-# A drive is nearly full when no more than a tenth of it is free.
+# A drive is nearly full when a tenth or less of its quota is free.
 FULL_PART = 10
 
 NEXT_PHOTOS_BYTES = 100 << 20
@@ -27,35 +28,38 @@ class Balance:
     used_bytes: int = 0
     reserved_bytes: int = 0
     credit_bytes: int = 0
-    # This is the credit of uploads that must find the storage when they commit.
+    # The credit of uploads that will have to find the space when they commit.
     ended_credit_bytes: int = 0
     auto_free: bool = False
 
     @property
     def left_bytes(self) -> int:
-        """Return how much more fits. It is negative if the quota was lowered below its use."""
+        """The space remaining, which is negative if the quota was lowered below the usage."""
         return self.quota_bytes - self.used_bytes - self.reserved_bytes + self.credit_bytes
 
     @property
     def overdraft_bytes(self) -> int:
-        """Return how much must be freed now. What an unfinished upload lacks waits for its commit."""
+        """The space that must be freed now. An unfinished upload's shortfall isn't due until it commits."""
         return max(0, -self.left_bytes - self.ended_credit_bytes)
 
     def lacking_bytes(self, size_bytes: int) -> int:
-        """Return how much the trash and older versions must hold if `size_bytes` more are to fit by `auto_free`.
+        """Return how much `auto_free` must free from the trash and previous versions to fit `size_bytes` more.
 
-        Credits do not help, because their versions are a part of that.
+        Credits are ignored, because the versions they stand for are already part of that amount.
         """
         return self.used_bytes + self.reserved_bytes + size_bytes - self.quota_bytes
 
     def fits(self, size_bytes: int) -> bool:
-        """Return whether the account may grow by this much. One above its quota can still do what needs no storage."""
+        """Return whether the account can grow by `size_bytes`.
+
+        An account that's over its quota can still do anything that needs no extra space.
+        """
         return size_bytes <= max(0, self.left_bytes)
 
     def may_reserve(self, size_bytes: int, credit_bytes: int) -> bool:
-        """Return whether an upload of this size and credit may begin.
+        """Return whether an upload with this size and credit can start.
 
-        Unfinished uploads never hold more than the drive could, however their credits came and went.
+        Unfinished uploads never reserve more than the drive could store, no matter how their credits have changed.
         """
         if not credit_bytes:
             return size_bytes <= self.left_bytes
@@ -63,15 +67,21 @@ class Balance:
         return is_bounded and self.fits(size_bytes - credit_bytes)
 
     def may_replace(self, size_bytes: int, yielding_bytes: int) -> bool:
-        """Return whether `size_bytes` more fit once a file's versions have made way. Each upload repays its own."""
+        """Return whether `size_bytes` more would fit after evicting the file's versions.
+
+        Each upload repays its own overdraft.
+        """
         return 0 < yielding_bytes >= size_bytes - self.left_bytes - self.ended_credit_bytes
 
     def may_commit(self, counted_bytes: int, freed_bytes: int) -> bool:
-        """Return whether an upload fits that frees less than expected. `counted_bytes`: its share of `credit_bytes`."""
+        """Return whether an upload still fits when it frees less space than expected.
+
+        `counted_bytes` is the upload's share of `credit_bytes`.
+        """
         return self.left_bytes - counted_bytes + freed_bytes >= 0
 
     def overdrawing(self, size_bytes: int) -> tuple[Balance, int]:
-        """Return the balance with an upload that does not fit, and how much of that upload is not covered."""
+        """Return the balance after reserving an upload that doesn't fit, and the upload's uncovered bytes."""
         uncovered_bytes = min(size_bytes, max(0, size_bytes - self.left_bytes))
         ended_bytes = self.ended_credit_bytes + uncovered_bytes
         return replace(self.reserving(size_bytes, 0), ended_credit_bytes=ended_bytes), uncovered_bytes
@@ -90,22 +100,22 @@ class Balance:
 
 @dataclass(frozen=True)
 class Shortage:
-    """Says what suffices for a drive. Pages, the shell, errors and mails all show this."""
+    """How much more space a drive needs. Shown in the web app, the shell, errors and emails."""
 
     quota_bytes: int
-    # This is the used storage that is not freed automatically for uploads.
+    # The used space that isn't freed automatically for uploads.
     kept_bytes: int
-    # This is the size of the files that did not fit.
+    # The total size of the files that didn't fit.
     waiting_bytes: int = 0
-    # With `auto_free`, this part of `kept_bytes` would be freed automatically.
+    # The part of `kept_bytes` that would be freed automatically if `auto_free` were on.
     past_bytes: int = 0
 
     @property
     def needed_bytes(self) -> int:
-        """Return how much more quota holds everything and the next photos, or 0 unless the drive is nearly full.
+        """The extra quota needed for all files plus future photos, or 0 if the drive isn't nearly full.
 
-        The next photos get as much again as there is, up to NEXT_PHOTOS_BYTES, and at least an eighth. So the drive is
-        not nearly full after the purchase.
+        The allowance for future photos equals the current total, capped at `NEXT_PHOTOS_BYTES`, but is always at least
+        an eighth of the total. This ensures that the drive is no longer nearly full after the purchase.
         """
         total = self.kept_bytes + self.waiting_bytes
         if total < nearly_full_bytes(self.quota_bytes):
@@ -114,7 +124,7 @@ class Shortage:
 
     @property
     def is_freeing_enough(self) -> bool:
-        """Return whether `auto_free` would let the waiting files in, or leave the drive no longer nearly full."""
+        """Whether `auto_free` would make the waiting files fit, or stop the drive from being nearly full."""
         total = self.kept_bytes + self.waiting_bytes
         limit = self.quota_bytes if total > self.quota_bytes else nearly_full_bytes(self.quota_bytes) - 1
         return total > limit >= total - self.past_bytes
@@ -125,8 +135,9 @@ def nearly_full_bytes(quota_bytes: int) -> int:
 
 
 def credit_for(size_bytes: int, freed_bytes: int, promised_bytes: int) -> int:
-    """Return how much of a new version is paid for by the versions that it will push out.
+    """Return how much of a new version is covered by the versions that it will evict.
 
-    `promised_bytes`: how much of those versions unfinished uploads already count on. Each version counts only once.
+    `promised_bytes` is the part of those versions already credited to unfinished uploads. Each version only counts
+    once.
     """
     return max(0, min(size_bytes, freed_bytes - promised_bytes))

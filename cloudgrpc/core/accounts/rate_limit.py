@@ -1,22 +1,22 @@
-"""Limit rates by the generic cell rate algorithm (ITU-T I.371), which stores only one time for each limit.
+"""Rate limiting with the generic cell rate algorithm (ITU-T I.371), which stores just one timestamp per limit.
 
-This time, `due_at`, is when the next call would come if all calls were evenly spaced. A caller may be up to
-`at_once - 1` calls ahead of that schedule.
+The timestamp, `due_at`, is when the next request would arrive if all requests were evenly spaced. A caller can be up to
+`at_once - 1` requests ahead of that schedule.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-# This tolerance ensures that a small correction of the clock resets no limit.
+# A tolerance that stops small clock corrections from resetting a limit.
 SLACK_US = 1_000_000
 
 
 @dataclass(frozen=True)
 class RateLimit:
-    """A limit of one call every `every_us` microseconds on average, with bursts of up to `at_once` calls.
+    """A limit of one request every `every_us` microseconds on average, with bursts of up to `at_once` requests.
 
-    `name` identifies what is counted, and for whom.
+    `name` identifies what is being counted, and for whom.
     """
 
     name: str
@@ -33,13 +33,13 @@ def per_day(name: str, count: int) -> RateLimit:
 
 
 def take_turn(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
-    """Return the new `due_at` and 0 if the call is allowed, otherwise the old `due_at` and the microseconds to wait."""
-    # No call can move `due_at` further ahead than one burst. A later one comes from a clock that was ahead.
+    """Return (new `due_at`, 0) if the request is allowed, or else (old `due_at`, microseconds to wait)."""
+    # Requests can't push `due_at` more than one burst ahead, so a later value must come from a clock that was fast.
     due = due_at if now < due_at <= now + rule.at_once * rule.every_us + SLACK_US else now
     wait = due - (rule.at_once - 1) * rule.every_us - now
     return (due_at, wait) if wait > 0 else (due + rule.every_us, 0)
 
 
 def in_seconds(wait_us: int) -> int:
-    """Return a wait in whole seconds, rounded up."""
+    """Convert a wait to whole seconds, rounding up."""
     return -(-wait_us // 1_000_000)

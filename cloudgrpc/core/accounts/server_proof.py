@@ -1,4 +1,4 @@
-"""Prove that a command can read the server's secrets, and so could read every file anyway."""
+"""Prove that a command can read the server's secrets, which means it could read every file anyway."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decide how long sessions last, and the pairing codes with which one session admits another device."""
+"""Define the lifetimes of sessions, and of the pairing codes that a session uses to sign in another device."""
 
 from __future__ import annotations
 
@@ -7,20 +7,23 @@ from cloudgrpc.core.accounts.operator_links import has_no_mailbox
 DAY_US = 24 * 3600 * 1_000_000
 SESSION_US = DAY_US
 
-# A lasting session ends this long after its last use.
+# How long after its last use a persistent session expires.
 LASTING_SESSION_US = 30 * DAY_US
 
-# Without mail, only the operator can replace a person's last session. So it outlasts an absence of a whole year.
-# Browsers keep no cookie for longer than this.
+# Without email, only an admin can get a user back in once their last session has expired, so sessions survive a full
+# year of inactivity. This is also the longest that browsers keep a cookie.
 LASTING_SESSION_WITHOUT_MAIL_US = 400 * DAY_US
 
-# These letters hold 60 bits, which nobody can guess online in ten minutes.
+# 12 characters carry 60 bits, which can't be guessed online in ten minutes.
 PAIRING_CODE_LETTERS = 12
 PAIRING_VALID_US = 600 * 1_000_000
 
 
 def renewal_us(email: str, *, gives_codes: bool) -> int:
-    """Return how long a lasting session of this account outlives its last use. `gives_codes` describes the drive."""
+    """Return how long a persistent session for this account stays valid after its last use.
+
+    `gives_codes` is whether the server issues sign-in codes.
+    """
     if gives_codes and not has_no_mailbox(email):
         return LASTING_SESSION_US
     return LASTING_SESSION_WITHOUT_MAIL_US

@@ -1,7 +1,7 @@
-"""Decide the capacities and quotas of a drive with `[drive] shared_space`, where both follow the disks.
+"""Calculate capacities and quotas in `[drive] shared_space` mode, where both track the available disk space.
 
-A drive must not sell in this mode, because each customer would get everything for free. The gateway refuses to begin
-selling, it warns if the settings begin it anyway, and `setup` ends the mode.
+A server must not sell storage in this mode, because every customer would get all the space for free. The gateway
+rejects attempts to start selling and warns if the settings turn selling on anyway, and `setup` turns the mode off.
 """
 
 from __future__ import annotations
@@ -16,18 +16,21 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-# Release 0.5.0 had no name for the mode. Its `setup` wrote this factor, and the first day's size as `new_account_mb`.
+# Release 0.5.0 had no setting for this mode. Instead, its `setup` wrote this overcommit factor, and set
+# `new_account_mb` to the size at the time of setup.
 UNNAMED_OVERCOMMIT = 1000
 
-# A node takes this share of the space that other files leave on its disk.
+# The fraction of the disk space not taken by other files that a node may use.
 SHARE_OF_FREE = 0.9
-# The database, the previews, the logs and upgrades need the rest of the system's disk.
+# The rest of the system disk is needed for the database, previews, logs and upgrades.
 SYSTEM_SHARE_OF_FREE = 0.7
 
-# This is a dead band: a capacity or quota follows only larger changes, so that a growing log rewrites no rows.
+# Dead band: a capacity or quota is only updated for larger changes, so that a growing log doesn't cause rows to be
+# rewritten.
 TOLERANCE = 0.01
 
-# This variable of a node's service repeats CAPACITY_GB as `setup` measured it. If they differ, the operator chose it.
+# The variable in a node's service that records the CAPACITY_GB that `setup` measured. If the two differ, the admin
+# chose the capacity.
 MEASURED = "MEASURED_GB"
 
 
@@ -36,18 +39,19 @@ def has_shared_quotas(config: Config) -> bool:
 
 
 def is_unnamed(config: Config) -> bool:
-    """Return whether the settings are those that release 0.5.0 gave a drive that sells nothing."""
-    # The operator of a drive that has always sold may have chosen that factor herself.
+    """Return whether the settings are the ones that release 0.5.0 wrote for a server that doesn't sell."""
+    # On a server that has always sold storage, the admin may have chosen this factor deliberately.
     is_from_home = config.cluster.accepted_copies > 0 or not config.site.sells
     return is_from_home and config.drive.overcommit == UNNAMED_OVERCOMMIT and not config.drive.shared_space
 
 
 def is_measured_quota(quota_bytes: int, smallest_node_bytes: int) -> bool:
-    """Return whether `setup` of release 0.5.0 may have written this quota. A smaller one is the operator's own.
+    """Return whether this quota could have been written by `setup` in release 0.5.0.
 
-    It wrote at least the capacity of the smallest node, rounded down to whole GB.
+    That release wrote at least the capacity of the smallest node, rounded down to a whole GB. A smaller quota must have
+    been set by the admin.
     """
-    # The node's own figure may have been rounded up, to a tenth of a GB.
+    # The node's own capacity may have been rounded up to a tenth of a GB.
     lowest_bytes = max(0, smallest_node_bytes - GIB // 10)
     if lowest_bytes >= GIB:
         lowest_bytes -= lowest_bytes % GIB
@@ -55,16 +59,16 @@ def is_measured_quota(quota_bytes: int, smallest_node_bytes: int) -> bool:
 
 
 def is_measured_capacity(variables: Mapping[str, str]) -> bool:
-    """Return whether the variables of a node's service still have the capacity that `setup` measured."""
+    """Return whether a node's service variables still contain the capacity that `setup` measured."""
     capacity = variables.get("CAPACITY_GB", "")
     if MEASURED in variables:
         return capacity == variables[MEASURED]
-    # Release 0.5.0 kept no record, but always wrote one decimal, which people rarely do.
+    # Release 0.5.0 didn't record its measurement, but it always wrote one decimal place, which people rarely do.
     return "NODE_IS_LOCAL" in variables and re.fullmatch(r"\d+\.\d", capacity) is not None
 
 
 def followed_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:
-    """Return a node's next capacity, from its present one, the size of its chunks and the free space of its disk."""
+    """Return a node's new capacity, given its current capacity, the size of its chunks and its free space."""
     measured_bytes = max(1, used_bytes, int((used_bytes + free_bytes) * share))
     is_close = abs(measured_bytes - capacity_bytes) <= measured_bytes * TOLERANCE
     return capacity_bytes if is_close else measured_bytes

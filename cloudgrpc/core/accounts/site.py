@@ -1,4 +1,4 @@
-"""Check what operators choose for their drive, and decide who may create an account."""
+"""Validate the site settings that admins choose, and decide who can create an account."""
 
 from __future__ import annotations
 
@@ -53,7 +53,8 @@ TIER_RULES = {
     "days": "must be between 0 and 3,660",
     "description": "must be at most 200 characters",
 }
-# A price list for photos, in XAF. It is an example: an operator's prices follow from what disks and lines cost.
+# An example price list for photo storage, in XAF. An admin's real prices depend on what their disks and internet
+# connections cost.
 EXAMPLE_TIERS = tuple(
     Tier(f"photos{size_gb}{ending}", f"Photos {size_gb}", size_gb << 10, month_xaf * months, days=days)
     for size_gb, month_xaf in ((10, 500), (50, 1200), (200, 3000))
@@ -68,19 +69,20 @@ SIGNATURES = {
 
 
 class SiteSettings(Site, frozen=True):
-    """Everything that operators can change while the cluster runs."""
+    """All the settings that admins can change while the cluster is running."""
 
     tiers: tuple[Tier, ...] = ()
-    # The prices of `tiers` were set in this currency. It is stored with them, and no operator sets it directly.
+    # The currency that the prices in `tiers` were set in. It's stored along with them, and admins can't set it
+    # directly.
     tiers_currency: str = DEFAULT_CURRENCY
-    # This is the digest of the picture.
+    # The digest of the logo image.
     logo: str = ""
-    # This text and the next replace the template of the terms.
+    # Custom terms in English and French, which replace the terms template.
     terms_en: str = ""
     terms_fr: str = ""
-    # These are the same in further languages, by their codes.
+    # Custom terms in other languages, keyed by language code.
     terms_translations: dict[str, str] = msgspec.field(default_factory=dict)
-    # These replace `text` for the readers of their languages.
+    # Translations of `text`, shown instead of it to users of those languages.
     text_translations: dict[str, str] = msgspec.field(default_factory=dict)
 
     @property
@@ -89,7 +91,7 @@ class SiteSettings(Site, frozen=True):
 
     @property
     def is_campay_country(self) -> bool:
-        """Whether Campay can collect for this drive. It charges only phones of Cameroon, and only in XAF."""
+        """Whether Campay can collect payments for this site. It only charges Cameroonian phones, in XAF."""
         return self.country == DEFAULT_COUNTRY and self.currency == DEFAULT_CURRENCY
 
     @property
@@ -106,12 +108,12 @@ class SiteSettings(Site, frozen=True):
 
     @property
     def seller(self) -> str:
-        """The seller's name, address and tax number, each on a line."""
+        """The seller's name, address and tax number, one per line."""
         return "\n".join([self.seller_name or self.title, self.seller_address, self.seller_tax_id])
 
     @property
     def operator_contact(self) -> str:
-        """The operator's name and the ways to reach her, as far as they are set. The words suit any language."""
+        """The admin's name and whichever contact details are set. The text is language-neutral."""
         whatsapp = f"WhatsApp {self.contact_whatsapp}" if self.contact_whatsapp else ""
         return ", ".join(filter(None, [self.seller_name, self.contact_email, self.contact_phone, whatsapp]))
 
@@ -123,25 +125,27 @@ class SiteSettings(Site, frozen=True):
         return any(email.endswith((f"@{one.lower()}", f".{one.lower()}")) for one in self.blocked_domains)
 
     def admits(self, email: str, *, is_invited: bool) -> bool:
-        """Return whether the owner of this address may create an account.
+        """Return whether the owner of this email address can create an account.
 
-        `self.join` is the operator's rule: open to all, by invitation, for the addresses of `self.domains`, or closed.
-        An invitation overrides both lists of domains, but does not open a closed drive.
+        `self.join` is the admin's sign-up policy: open to all, by invitation, for addresses in `self.domains`, or
+        closed. An invitation overrides both the allowed and blocked domains, but has no effect when sign-ups are
+        closed.
         """
         if not is_invited and self.blocks(email):
             return False
         if self.join == DOMAIN:
             mailbox, _, domain = email.rpartition("@")
-            # Mail servers may pass a%b@domain and b!a@domain on to a@b, which lies outside the domain.
+            # Mail servers may forward a%b@domain and b!a@domain to a@b, which is outside the domain.
             is_routed = "%" in mailbox or "!" in mailbox
             return is_invited or (not is_routed and domain in map(str.lower, self.domains))
         return self.join == OPEN or (self.join == INVITATION and is_invited)
 
     def with_values(self, values: Mapping[str, object]) -> SiteSettings:
-        """Return these settings with some fields replaced. Raises: InvalidField.
+        """Return a copy of these settings with some fields replaced. Raises: InvalidField.
 
-        msgspec checks the types and ranges. Its message ends with the path of the wrong field, such as
-        `$.tiers[0].days`, from which the error takes the field's name. The rules between fields are left to `check`.
+        msgspec checks types and ranges. Its error message ends with the path of the invalid field, such as
+        `$.tiers[0].days`, which is where our error gets the field name from. Rules that involve several fields are left
+        to `check`.
         """
         if values.get("join", OPEN) not in RULES:
             raise InvalidField(field="join", reason=NotOneOf(values=", ".join(RULES)))
@@ -154,9 +158,9 @@ class SiteSettings(Site, frozen=True):
             raise InvalidField(field=field, reason=BadSetting(setting=key, rule=TIER_RULES.get(key, reason))) from error
 
     def overridden_by(self, overrides: Mapping[str, object]) -> SiteSettings:
-        """Return the settings in force, given these from the configuration and what operators have stored.
+        """Return the effective settings: these configured ones with the admins' stored overrides applied.
 
-        Prices that were set in another currency are left out, so that 500 XAF never become 500 KES.
+        Prices that were set in another currency are dropped, so that 500 XAF never becomes 500 KES.
         """
         settings = self.with_values(overrides)
         if "tiers" in overrides and "tiers_currency" not in overrides:
@@ -167,7 +171,7 @@ class SiteSettings(Site, frozen=True):
         return settings
 
     def check(self) -> None:
-        """Apply the rules that hold for the configuration. Raises: InvalidField."""
+        """Validate these settings with the same rules as the configuration. Raises: InvalidField."""
         if len(self.tiers) > MAX_TIERS:
             raise InvalidField(field="tiers", reason=f"must have at most {MAX_TIERS} entries")
         for code, text in self.own_terms.items():
@@ -179,16 +183,18 @@ class SiteSettings(Site, frozen=True):
 
 
 STORED_FIELDS = SiteSettings.__struct_fields__
-# Operators can set and reset these.
+# The fields that admins can set and reset.
 FIELDS = tuple(name for name in STORED_FIELDS if name != "tiers_currency")
-# This is the type's first conversion. msgspec can crash if two threads make that one at once.
+# Run the first conversion to this type at import time. msgspec can crash if two threads do the first conversion
+# concurrently.
 DEFAULTS = msgspec.convert({}, SiteSettings)
 
 
 def configured(config: Config) -> SiteSettings:
-    """Return the settings that count until an operator changes them.
+    """Return the settings that apply until an admin changes them.
 
-    The configuration's prices are in its currency, unless one of them is a default or an example, which are in XAF.
+    Configured prices are in the configured currency, unless any of them is a default or example price, which are in
+    XAF.
     """
     tiers = config.payments.tiers
     tiers_in_xaf = {*Payments().tiers, *EXAMPLE_TIERS}
@@ -197,9 +203,9 @@ def configured(config: Config) -> SiteSettings:
 
 
 def check_region(values: Mapping[str, Any]) -> None:
-    """Check that the country and the currency among some settings exist. Raises: InvalidField.
+    """Check that the country and currency in `values`, if given, exist. Raises: InvalidField.
 
-    The rules of the configuration check only the form of their codes, because every command applies them at its start.
+    The configuration rules only check the format of these codes, because they run at the start of every command.
     """
     if "country" in values and values["country"] not in countries.by_code():
         raise InvalidField(field="country", reason=BadSetting(setting="country", rule=SITE_RULES["country"]))
@@ -208,10 +214,11 @@ def check_region(values: Mapping[str, Any]) -> None:
 
 
 def international_contacts(values: Mapping[str, Any], country: str) -> dict[str, str]:
-    """Return the contact numbers among some settings that need the international notation, in that notation.
+    """Return the contact numbers in `values` that need converting, in international format.
 
-    An operator writes them as is usual in her country, such as "0712 345678" or "(020) 222 2222". But WhatsApp needs
-    the country code, and the page's links allow no brackets. A number that `site_faults` accepts stays as it is.
+    Admins enter numbers in their country's local format, such as "0712 345678" or "(020) 222 2222". But WhatsApp needs
+    the country code, and the web app's links can't contain brackets. A number that `site_faults` accepts is left as it
+    is.
     """
     typed = {name: values[name] for name in ("contact_phone", "contact_whatsapp") if name in values}
     refused = [name for name, _rule in site_faults(Site(**typed))]
@@ -219,7 +226,7 @@ def international_contacts(values: Mapping[str, Any], country: str) -> dict[str,
 
 
 def check_text(field: str, text: str, maximum: int) -> None:
-    """Check a text that may have several lines, or be empty. Raises: InvalidField."""
+    """Validate a text that may be empty or span several lines. Raises: InvalidField."""
     if len(text) > maximum:
         raise InvalidField(field=field, reason=BadOptionalText(maximum=maximum))
     for number, line in enumerate(text.replace("\t", " ").split("\n"), 1):

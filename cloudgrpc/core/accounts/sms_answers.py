@@ -1,24 +1,24 @@
-"""Decide from the body of its answer whether an SMS service has accepted an SMS.
+"""Decide from the response body whether an SMS service accepted a message.
 
-Some services refuse an SMS with the HTTP status 200, for example when the credit is used up, and say so only in the
-body. Three of them are recognized by the names of their fields. For any other, the operator names a text that only an
-acceptance contains.
+Some services return HTTP 200 even when they reject an SMS (for example, when the credit has run out), and only report
+the failure in the body. Three such services are recognised by their field names. For any other, the admin configures a
+string that only appears in successful responses.
 """
 
 import re
 
 
 def is_accepted(answer: str, expected: str) -> bool:
-    """Return whether the body of a successful HTTP answer accepts the SMS.
+    """Return whether the body of a successful HTTP response says that the SMS was accepted.
 
-    `expected` is the setting [sms] accepted, and is compared without white space. If it is "", the answer of an unknown
-    service counts as an acceptance, because sending an SMS again costs money.
+    `expected` is the [sms] accepted setting, and whitespace is ignored when matching it. If it's "", any response from
+    an unknown service counts as accepted, because resending an SMS costs money.
     """
     compact = "".join(answer.split())
     if expected:
         return "".join(expected.split()) in compact
 
-    # Africa's Talking answers in JSON or XML. Its codes 100 to 102 mean processed, sent and queued.
+    # Africa's Talking responds with JSON or XML. Its codes 100 to 102 mean processed, sent and queued.
     if "SMSMessageData" in compact:
         return bool(re.search(r"statusCode\W+10[012]\b|status\W+Success\b", compact))
 
@@ -26,7 +26,7 @@ def is_accepted(answer: str, expected: str) -> bool:
     if "groupName" in compact:
         return not re.search(r"groupName\W+(REJECTED|UNDELIVERABLE|EXPIRED)\b", compact)
 
-    # Nexah reports on the request with the code 1 or 0, and then on each number.
+    # Nexah returns 1 or 0 for the request as a whole, then a status for each number.
     if '"responsecode"' in compact and '"responsedescription"' in compact:
         return not re.search(r'"responsecode":"?0\b|"status":"error"', compact)
     return True

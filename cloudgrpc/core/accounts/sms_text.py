@@ -1,25 +1,25 @@
-"""Fit a text into one SMS, in the 7-bit alphabet of GSM 03.38.
+"""Fit text into a single SMS, using the GSM 03.38 7-bit alphabet.
 
-One SMS holds 160 septets, which are units of 7 bits. A longer text is billed as several SMS. A single letter outside
-the alphabet switches the whole text to 16 bits, which triples its price.
+An SMS contains up to 160 septets (7-bit units). Longer text is billed as several messages. A single character outside
+the alphabet switches the whole text to a 16-bit encoding, which triples the price.
 """
 
 import unicodedata
 
 MAX_SEPTETS = 160
 
-# These characters are in the alphabet's extension table, so each needs an escape septet before its own.
+# These characters are in the alphabet's extension table, so each needs an extra escape septet.
 _ESCAPED = frozenset("^{}\\[~]|")
 
-# The alphabet has these French letters, but none with a circumflex and no small c with a cedilla.
+# The French letters in the alphabet. It has no letters with a circumflex and no lower-case c with a cedilla.
 _ACCENTED = frozenset("àéèù")
 
-# The grave accent is the only printable character of ASCII that the alphabet lacks.
+# The backtick is the only printable ASCII character that isn't in the alphabet.
 _APOSTROPHES = str.maketrans("`\u2019", "''")
 
 
 def fit(text: str, ending: str) -> str:
-    """Return the text in the GSM alphabet, cut so that it fits into one SMS with `ending`, which follows it uncut."""
+    """Convert text to the GSM alphabet and truncate it to fit in one SMS with `ending` appended in full."""
     free_septets = MAX_SEPTETS - sum(map(_septets, ending))
     kept = []
     for letter in _transliterate(text):
@@ -31,7 +31,10 @@ def fit(text: str, ending: str) -> str:
 
 
 def is_writable(text: str) -> bool:
-    """Return whether most letters of a text survive in the GSM alphabet. Those of Arabic or Amharic do not."""
+    """Return whether most of a text's letters survive conversion to the GSM alphabet.
+
+    Arabic and Amharic letters, for example, don't.
+    """
     letters = "".join(filter(str.isalpha, text))
     return 2 * len(_transliterate(letters)) >= len(letters)
 
@@ -41,10 +44,10 @@ def _septets(letter: str) -> int:
 
 
 def _transliterate(text: str) -> str:
-    """Remove the accents that the alphabet lacks, and drop the letters that have no base letter in ASCII."""
+    """Strip accents that aren't in the alphabet, and drop characters that have no ASCII base letter."""
     letters = []
     for letter in text:
-        # NFKD splits a letter into its base letter and its accents, which the encoding as ASCII then drops.
+        # NFKD splits a letter into its base letter and accents, and encoding as ASCII then drops the accents.
         decomposed = unicodedata.normalize("NFKD", letter).translate(_APOSTROPHES)
         letters.append(letter if letter in _ACCENTED else decomposed.encode("ascii", "ignore").decode())
     return "".join(letters)

@@ -1,8 +1,9 @@
-"""Write the terms and the privacy notice that customers accept.
+"""Generate the terms and privacy notice that customers accept.
 
-An operator may supply a text. Otherwise a template is filled from the settings, so that it states the drive's real
-retention times and outside services. The version of the terms is a digest of their words (content addressing), so a
-change asks customers to accept again, unless we only reworded the template (see `earlier_terms`).
+An admin can supply their own text. Otherwise a template is filled in from the settings, so that it states the server's
+actual retention periods and third-party services. The version of the terms is a digest of their text (content
+addressing), so any change asks customers to accept them again, unless we only reworded the template (see
+`earlier_terms`).
 """
 
 import hashlib
@@ -22,8 +23,7 @@ from cloudgrpc.languages import ENGLISH, Message
 DAY_S = 86_400
 VERSION_DIGITS = 12
 
-# These templates have the syntax of `catalogue.Entry`. Read `earlier_terms` before you change their English or
-# French.
+# These templates use the `catalogue.Entry` syntax. Read `earlier_terms` before changing the English or French text.
 PARAGRAPHS = (
     Message("This text is a template. It must be reviewed by a lawyer before anyone relies on it."),
     Message(
@@ -64,18 +64,18 @@ PARAGRAPHS = (
 
 
 class Terms(NamedTuple):
-    """The terms that customers accept. `version` is a digest of the texts, or "" if the drive has no terms."""
+    """The terms that customers accept. `version` is a digest of the texts, or "" if the site has no terms."""
 
     version: str = ""
     english: str = ""
     french: str = ""
-    # These are the operator's own texts in further languages. The template's further translations do not count, so that
-    # a release with a new language does not ask everybody again.
+    # The admin's custom terms in other languages. Other translations of the template are left out, so that a release
+    # that adds a language doesn't ask everyone to accept again.
     translations: dict[str, str] | None = None
 
 
 def of(site: SiteSettings, config: Config) -> Terms:
-    """Return the terms in force."""
+    """Return the current terms."""
     if not site.has_terms:
         return Terms()
     english = text_for(Locale(ENGLISH), site, config)
@@ -84,7 +84,7 @@ def of(site: SiteSettings, config: Config) -> Terms:
 
 
 def equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
-    """Return the current version, and those that earlier wordings of the template have with the same settings."""
+    """Return the current version, plus the versions of earlier template wordings with the same settings."""
     if not site.has_terms:
         return set()
     versions = {of(site, config).version}
@@ -95,7 +95,10 @@ def equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
 
 
 def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
-    """Return what one reader is shown, or "". Once the operator has written any terms, nobody gets the template."""
+    """Return the terms to show a user, or "".
+
+    Once the admin has written custom terms in any language, no one sees the template.
+    """
     if not site.has_terms:
         return ""
     if site.own_terms:
@@ -105,10 +108,10 @@ def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
 
 
 def preview(locale: Locale, site: SiteSettings, config: Config) -> tuple[Terms, str]:
-    """Return the terms in force and the operator's text of them, or else the template without a version."""
+    """Return the current terms and the text to show the admin, or the unversioned template if there are none."""
     if site.has_terms:
         return of(site, config), text_for(locale, site, config)
-    # Naming the countries of the servers is what puts the template in force, so the preview pretends to name them.
+    # The template only takes effect once the server countries are set, so the preview uses a placeholder for them.
     with_countries = site.with_values({"server_countries": "…"})
     return of(with_countries, config)._replace(version=""), text_for(locale, with_countries, config)
 
@@ -119,7 +122,7 @@ def _digest(english: str, french: str, site: SiteSettings) -> str:
 
 
 def _template_facts(site: SiteSettings, config: Config) -> Entry:
-    """Return the values for the template's placeholders, from the settings. Days are rounded up."""
+    """Return the values for the template's placeholders, taken from the settings. Days are rounded up."""
     seller_lines = [line for line in site.seller.split("\n") if line]
     return Entry(
         title=site.title,
@@ -140,8 +143,8 @@ def _template_facts(site: SiteSettings, config: Config) -> Entry:
 
 
 def _outside_services(site: SiteSettings, config: Config) -> str:
-    """Name the configured services that receive data, as in "Campay (Mobile Money)"."""
-    # The purposes are part of the text that customers accepted, so rewording one asks them to accept again.
+    """List the configured third-party services that receive data, such as "Campay (Mobile Money)"."""
+    # The purposes are part of the text that customers accepted, so rewording one makes them accept the terms again.
     names_by_purpose = {
         "e-mail": config.mail.host if config.mail.is_on else None,
         "Mobile Money": "Campay" if site.sells and config.campay.mode and site.is_campay_country else None,
@@ -152,5 +155,8 @@ def _outside_services(site: SiteSettings, config: Config) -> str:
 
 
 def _days_until_erased(config: Config) -> int:
-    """Return how long deleted data remains: as chunks in their grace period, or as metadata in the oldest backup."""
+    """Return how many days deleted data remains after deletion.
+
+    It remains as chunks during their grace period, or as metadata in the oldest backup.
+    """
     return math.ceil(retention_s(config.upkeep.backup_s, config.upkeep.grace_s) / DAY_S)

@@ -1,6 +1,6 @@
-"""Name the temporary account with which `setup` and `upgrade` check that the drive stores files."""
+"""Identify the temporary account that `setup` and `upgrade` use to test that the server can store files."""
 
-# RFC 2606 reserves the ending ".invalid", so no customer has such an address, and no mail is sent to it.
+# RFC 2606 reserves the ".invalid" top-level domain, so no customer has such an address and no email is sent to it.
 DOMAIN = "upgrade.invalid"
 
 

@@ -1,1 +1,1 @@
-"""The file format of metadata backups, and the parser of PostgreSQL URLs."""
+"""The metadata backup file format, and the PostgreSQL URL parser."""

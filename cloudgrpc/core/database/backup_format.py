@@ -1,14 +1,15 @@
-"""Write and read the file format of metadata backups, which is the same for SQLite and PostgreSQL.
+"""Read and write the metadata backup file format, which is the same for SQLite and PostgreSQL.
 
     JSON lines, compressed with gzip, followed by 32 bytes: the BLAKE3 digest of everything before them
-        {"cloudgrpc_backup":1,"program":"0.1.0","schema":["0001_first",…],"cluster_id":…,"made_at":…,"engine":…}
-        {"table":"account","columns":["account_id","email",…]}
-        ["5c…","alice@example.org",…]              one line for each row; each table appears once
-        …
-        {"rows":{"account":12,…}}                  the number of rows in each table
 
-A row comes after the rows that it refers to, such as its folder, account or chunk. A truncated or damaged file is
-refused.
+        {"cloudgrpc_backup":1,"program":"0.1.0","schema":["0001_first",...],"cluster_id":...,"made_at":...,"engine":...}
+        {"table":"account","columns":["account_id","email",...]}
+        ["5c...","alice@example.org",...]          one line for each row; each table appears once
+        ...
+        {"rows":{"account":12,...}}                the number of rows in each table
+
+Each row comes after the rows it references, such as its folder, account or chunk. Truncated or damaged files are
+rejected.
 """
 
 from __future__ import annotations
@@ -30,15 +31,15 @@ T = TypeVar("T")
 
 FORMAT = 1
 
-# This level of gzip takes half the time of the default level 6, and makes files a tenth larger.
+# Takes half the time of gzip's default level 6, and produces files that are 10% larger.
 LEVEL = 1
 
-# This value of zlib's `wbits` selects the largest window and a gzip header.
+# The zlib `wbits` value for the largest window size and a gzip header.
 GZIP = 31
 
 SEAL_BYTES = 32
 
-# This many bytes are decompressed at once, which is more than an ordinary line has.
+# The number of bytes to decompress at a time. Larger than a typical line.
 PIECE_BYTES = 1 << 20
 
 LONGEST_LINE = 16 << 20
@@ -48,7 +49,7 @@ _DECODER = msgspec.json.Decoder(list[str | int | float | bool | None] | dict[str
 
 
 class Header(msgspec.Struct):
-    """The first line of a backup. `made_at` is the time of the backup by the clock of its database."""
+    """The first line of a backup. `made_at` is the backup time according to the database's clock."""
 
     cloudgrpc_backup: int
     program: str
@@ -59,7 +60,7 @@ class Header(msgspec.Struct):
 
 
 class Heading(msgspec.Struct):
-    """The line that comes before the rows of a table and names its columns."""
+    """The line that precedes a table's rows and lists its columns."""
 
     table: str
     columns: list[str]
@@ -73,14 +74,14 @@ class Counts(msgspec.Struct):
 
 @dataclass(frozen=True)
 class TableRows:
-    """Some consecutive rows of a table, with the heading of that table."""
+    """A batch of consecutive rows from one table, with the table's heading."""
 
     heading: Heading
     rows: list[list[Any]]
 
 
 class Packer:
-    """Turn lines into the bytes of a backup file."""
+    """Encodes lines as the bytes of a backup file."""
 
     def __init__(self) -> None:
         self._zip = zlib.compressobj(LEVEL, wbits=GZIP)
@@ -98,7 +99,7 @@ class Packer:
 
 
 class Seal:
-    """Check that a file, given piece by piece, ends with the digest of everything before it."""
+    """Incrementally verifies that a file ends with the digest of its preceding content."""
 
     def __init__(self) -> None:
         self._digest = blake3()
@@ -110,13 +111,16 @@ class Seal:
         self._last = pending[-SEAL_BYTES:]
 
     def check(self) -> None:
-        """Check the digest after the last piece of the file. Raises: BackupUnreadable."""
+        """Verify the digest once the whole file has been read. Raises: BackupUnreadable."""
         if self._digest.digest() != self._last:
             raise BackupUnreadable(reason="it's truncated, damaged or not a backup")
 
 
 def write(parts: Iterable[Header | TableRows]) -> Iterator[bytes]:
-    """Yield the file of a backup with this header and these rows. A table without rows needs one empty part."""
+    """Yield the bytes of a backup file with the given header and rows.
+
+    To include a table that has no rows, pass one empty part for it.
+    """
     packer = Packer()
     counts = dict[str, int]()
     for part in parts:
@@ -133,10 +137,11 @@ def write(parts: Iterable[Header | TableRows]) -> Iterator[bytes]:
 
 
 def read(pieces: Iterable[bytes], *, with_empty: bool = False) -> Iterator[Header | TableRows]:
-    """Yield the header of a backup, then its rows. `with_empty` begins each table with a part that has no rows.
+    """Yield a backup's header, then its rows. With `with_empty`, each table starts with an empty part.
 
-    `pieces` are the content of the file without the digest at its end, which the caller has already checked.
-    Raises: BackupUnreadable, possibly after some rows were yielded.
+    `pieces` is the file's content without the trailing digest, which the caller must already have verified.
+
+    Raises: BackupUnreadable, possibly after some rows have been yielded.
     """
     reader = _Reader()
     for lines in _lines(pieces):
@@ -152,7 +157,7 @@ def read(pieces: Iterable[bytes], *, with_empty: bool = False) -> Iterator[Heade
 
 
 class _Reader:
-    """Check that the lines of a backup come in a valid order."""
+    """Checks that the lines of a backup are in a valid order."""
 
     def __init__(self) -> None:
         self._header: Header | None = None
@@ -169,10 +174,12 @@ class _Reader:
         return TableRows(self._heading, rows)
 
     def control_line(self, line: dict[str, Any]) -> Header | TableRows | None:
-        """Process a line that is not a row. Return the header, the empty beginning of a table, or None at the end.
+        """Process a line that isn't a row. Return the header, a table's initial empty part, or None at the end.
 
-        The first such line is the header, and the last one states the row counts, which `end` compares. Each line
-        between them begins a table. Raises: BackupUnreadable.
+        The first such line is the header, and the last contains the row counts, which `end` verifies. Each line in
+        between starts a table.
+
+        Raises: BackupUnreadable.
         """
         if self._header is None:
             self._header = _header(line)
@@ -211,10 +218,12 @@ def _as(line: dict[str, Any], kind: type[T]) -> T:
 
 
 def _lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
-    """Decompress the pieces of a backup, and yield its decoded JSON lines in batches.
+    """Decompress a backup and yield its decoded JSON lines in batches.
 
-    Each step unpacks at most PIECE_BYTES, so that even a huge file needs little memory. `rest` carries an incomplete
-    line into the next step. Raises: BackupUnreadable.
+    Each step decompresses at most `PIECE_BYTES`, so memory use stays low even for a huge file. `rest` carries an
+    incomplete line over to the next step.
+
+    Raises: BackupUnreadable.
     """
     decompressor = zlib.decompressobj(wbits=GZIP)
     rest = b""

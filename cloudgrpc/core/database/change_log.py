@@ -1,14 +1,15 @@
-"""Find the way through the change log, and choose which of its segments to merge.
+"""Find paths through the change log, and choose which segments to merge.
 
-The log is a chain of positions, each of which names one state of the metadata. Later positions have greater names. A
-segment leads from one position to a later one. It has the format of a backup, and two sections for each changed table:
+The log is a chain of positions, each of which identifies one state of the metadata. Later positions have names that
+sort higher. A segment leads from one position to a later one. It uses the backup format, with two sections for each
+changed table:
 
-    {"table":"-entry","columns":["entry_id"]}           the primary keys of the rows that no longer exist
-    {"table":"entry","columns":["entry_id",…]}          the present values of the other changed rows
+    {"table":"-entry","columns":["entry_id"]}           the primary keys of the deleted rows
+    {"table":"entry","columns":["entry_id",...]}        the current values of the other changed rows
 
-Several segments may begin at one position: two gateways have written at once, a standby has taken over without the last
-commits, or a merged segment lies beside its parts. Every way through them still ends in a state that once existed.
-`timelines` tells which of those states lead up to each other.
+Several segments can start at the same position: when two gateways wrote concurrently, when a standby took over without
+the latest commits, or when a merged segment is stored alongside its parts. Even so, every path through them ends in a
+state that really existed. `timelines` determines which of those states are ancestors of which others.
 """
 
 from __future__ import annotations
@@ -19,16 +20,16 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# The section with the keys of a table's removed rows has this before the table's name.
+# The table name prefix for the section that lists the keys of deleted rows.
 REMOVED = "-"
 
-# A log with more segments than this is merged. A busy drive writes this many in five minutes.
+# The segment count above which the log is merged. A busy server writes this many in five minutes.
 MAX_SEGMENTS = 64
 
-# Size-tiered compaction: a segment is written again only when the later ones are together this many times as large.
+# Size-tiered compaction: a segment is only rewritten once the later segments add up to this multiple of its size.
 MERGE_RATIO = 3
 
-# A smaller log than this never causes a whole backup, because a new drive's first backup has only a few kilobytes.
+# A log smaller than this never triggers a full backup, because a new server's first backup is only a few kilobytes.
 MIN_OUTGROWN_BYTES = 1 << 20
 
 
@@ -47,7 +48,7 @@ S = TypeVar("S", bound=Segment)
 
 
 def paths_from(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
-    """Return each position that the segments reach from `start`, with the shortest way there (breadth-first search)."""
+    """Map each position reachable from `start` to the shortest path there, using breadth-first search."""
     by_start = defaultdict[str, list[S]](list)
     for segment in segments:
         by_start[segment.start].append(segment)
@@ -64,9 +65,9 @@ def paths_from(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
 
 
 def to_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
-    """Return the consecutive segments that should become one, or none while the log is short enough.
+    """Return the consecutive segments to merge, or an empty sequence if the log is short enough.
 
-    Each run leads from one position that must stay restorable to the next, so no merge crosses the end of a run.
+    Each run leads from one position that must stay restorable to the next, so a merge never spans more than one run.
     """
     longest = max(runs, key=len, default=())
     if sum(map(len, runs)) <= MAX_SEGMENTS or len(longest) < 2:
@@ -80,10 +81,10 @@ def to_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
 
 
 def replaces(merged: Segment, other: Segment) -> bool:
-    """Return whether a segment spans another one. That makes it needless, unless another timeline uses it."""
+    """Return whether `merged` spans `other`, making it redundant unless another timeline uses it."""
     return merged is not other and merged.start <= other.start and other.end <= merged.end
 
 
 def has_outgrown(log_bytes: int, backup_bytes: int) -> bool:
-    """Return whether a new whole backup is cheaper to keep and to restore than the last one with its log."""
+    """Return whether a new full backup is cheaper to store and restore than the last one plus its log."""
     return log_bytes >= max(backup_bytes, MIN_OUTGROWN_BYTES)

@@ -1,4 +1,4 @@
-"""Parse the URL of a PostgreSQL database: postgresql://USER[:PASSWORD]@HOST[:PORT]/NAME"""
+"""Parse a PostgreSQL database URL: postgresql://USER[:PASSWORD]@HOST[:PORT]/NAME"""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ USUAL_PORT = 5432
 
 @dataclass(frozen=True)
 class DatabaseAddress:
-    # The host may also be the folder of a Unix socket.
+    # A hostname, or the folder that contains a Unix socket.
     host: str
     port: int
     name: str
-    # This field and the following texts are "" if the URL does not give them.
+    # This field and the ones below are "" if the URL omits them.
     user: str
     password: str
     sslmode: str = ""
 
 
 def parse(url: str, flag: str = "--to") -> DatabaseAddress:
-    """Return the parts of the URL. `flag` is the command-line option that errors name as the URL's source.
+    """Split the URL into its parts. `flag` is the command-line option to mention in error messages.
 
-    Raises: UsageWrong, which never repeats the URL, as that may contain a password.
+    Raises: UsageWrong, which never includes the URL because it may contain a password.
     """
     try:
         parts = urlsplit(url)
@@ -40,7 +40,7 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
         raise _wrong(flag, Message("must start with postgresql://, as in postgresql://USER@HOST:PORT/NAME"))
     more = dict(parse_qsl(parts.query, keep_blank_values=True))
     if unknown := sorted(set(more) - {"host", "port", "sslmode"}):
-        # The gateway will connect with its own settings file, which has no fields for other options.
+        # The gateway will connect using its settings file, which has no fields for other options.
         raise _wrong(
             flag, f"{unknown[0]} isn't supported; set other libpq options with environment variables, such as PGSSLCERT"
         )

@@ -1,7 +1,8 @@
-"""Rename the entries of a backup that have the same name as another one in their folder.
+"""Rename entries in a backup that have the same name as another entry in their folder.
 
-A damaged index can hide a file, so that its app uploads it again. The change log then has both entries, which no intact
-database accepts. An export that reads past a damaged segment can also see a deleted file next to its replacement.
+A damaged index can hide a file, causing the client app to upload it again. The change log then contains both entries,
+which an intact database would reject. Similarly, an export that skips a damaged segment can see a deleted file next to
+its replacement.
 """
 
 from __future__ import annotations
@@ -18,10 +19,10 @@ if TYPE_CHECKING:
 
 
 class DuplicateNames:
-    """Reads a backup once to find the duplicates. The first entry keeps its name, and the others get a number."""
+    """Finds duplicate names in one pass over a backup. The first entry keeps its name; the rest get a number."""
 
     def __init__(self, parts: Iterable[Header | TableRows]) -> None:
-        # Hashes take far less memory than a million names. A collision would only cause a needless rename.
+        # Hashes use far less memory than a million names would. A collision only causes an unnecessary rename.
         self._taken = set[int]()
         self.entry_ids = set[str]()
         for part in parts:
@@ -32,12 +33,12 @@ class DuplicateNames:
                 self._taken.add(path_hash)
 
     def rename(self, parts: Iterable[Header | TableRows]) -> Iterator[Header | TableRows]:
-        """Yield the parts of the same backup with unique names."""
+        """Yield the parts of the same backup, with the duplicates renamed."""
         for part in parts:
             for entry, row in _live_entries(part):
                 if entry["entry_id"] in self.entry_ids:
                     name = self._take_free_name(entry["parent_id"], entry["name"])
-                    # A restore fills in the empty sort keys.
+                    # The restore fills in empty sort keys.
                     changes = {"name": name, "name_key": name_key(name), "sort_key": ""}
                     row[:] = [changes.get(column, value) for column, value in entry.items()]
             yield part
@@ -49,7 +50,7 @@ class DuplicateNames:
 
 
 def _live_entries(part: Header | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
-    """Yield each entry that is in a folder, by column name and as its row."""
+    """Yield each entry that has a parent folder, both as a dict keyed by column name and as the raw row."""
     if isinstance(part, TableRows) and part.heading.table == "entry":
         for row in part.rows:
             entry = dict(zip(part.heading.columns, row, strict=True))

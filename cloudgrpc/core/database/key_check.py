@@ -1,7 +1,7 @@
-"""Find the wrapped keys of accounts and files that are damaged, and choose good copies to replace them.
+"""Find damaged wrapped keys of accounts and files, and choose intact copies to replace them.
 
-Key wrapping (RFC 3394) has an integrity check, so a damaged key never unwraps. The key of an account or a version never
-changes either, so a copy from any earlier time is still the right one.
+Key wrapping (RFC 3394) includes an integrity check, so a damaged key always fails to unwrap. Account and version keys
+never change, so a copy from any earlier time is still valid.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 ACCOUNT = "account"
 VERSION = "version"
 
-# A replacement for an account's key must unwrap one of this many file keys. After a restore, an account that had no key
-# yet gets a different one, and the nodes may still have the first.
+# The number of file keys to test a replacement account key against. It must unwrap at least one. After a restore, an
+# account that didn't have a key yet gets a different one, and the nodes may still have the original.
 SAMPLE_SIZE = 8
 
 _MASTER_ID = re.compile(rf"[0-9a-f]{{{FINGERPRINT_DIGITS}}}:")
 
 
 class StoredKey(NamedTuple):
-    """The wrapped key in a row of ACCOUNT or VERSION. An account is its own owner."""
+    """The wrapped key from a row in the `ACCOUNT` or `VERSION` table. An account is its own owner."""
 
     table: str
     row_id: str
@@ -40,9 +40,9 @@ class StoredKey(NamedTuple):
 
 
 class KeyCheck:
-    """Checks keys, of which an account's must come before those of its files.
+    """Checks wrapped keys. An account's key must come before the keys of its files.
 
-    The files of an account whose key is damaged or needs a missing master key can't be checked, and don't count.
+    If an account's key is damaged or needs a missing master key, its files can't be checked and aren't counted.
     """
 
     def __init__(self, keyring: Keyring, keys: Iterable[StoredKey]) -> None:
@@ -67,7 +67,7 @@ class KeyCheck:
         return len(self._damaged) + len(self.replacements)
 
     def offer(self, earlier_keys: Iterable[StoredKey]) -> None:
-        """Take replacements from the keys of an earlier restore point."""
+        """Replace damaged keys with intact copies from an earlier restore point, where possible."""
         for earlier in earlier_keys:
             damaged = self._damaged.get((earlier.table, earlier.row_id))
             if damaged and self._fits(damaged, earlier.wrapped):
@@ -78,7 +78,7 @@ class KeyCheck:
         if account_key := self._unwrap_account(key.wrapped):
             self._account_keys[key.row_id] = account_key
             return
-        # If only the master key's ID is damaged, the rest still unwraps with one of our master keys.
+        # If only the master key ID is damaged, the rest can still be unwrapped with one of our master keys.
         for key_id in self._keyring.ids:
             corrected = f"{key_id}:{key.wrapped[FINGERPRINT_DIGITS + 1 :]}"
             if account_key := self._unwrap_account(corrected):
@@ -115,7 +115,7 @@ class KeyCheck:
 
 
 def keys_in(parts: Iterable[Header | TableRows]) -> Iterator[StoredKey]:
-    """Yield the keys in a backup or a segment, and stop reading after the last one."""
+    """Yield the keys in a backup or segment, without reading on past the last key."""
     unseen_tables = {ACCOUNT, VERSION}
     for part in parts:
         if not isinstance(part, TableRows):
@@ -129,7 +129,7 @@ def keys_in(parts: Iterable[Header | TableRows]) -> Iterator[StoredKey]:
 def replace_keys(
     parts: Iterable[Header | TableRows], replacements: dict[StoredKey, str]
 ) -> Iterator[Header | TableRows]:
-    """Yield the parts of a backup with these keys replaced."""
+    """Yield the parts of a backup with the given key replacements applied."""
     for part in parts:
         if isinstance(part, TableRows):
             for key, row in _keyed_rows(part):
@@ -143,7 +143,7 @@ def _keyed_rows(part: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
     columns = part.heading.columns
     if table not in {ACCOUNT, VERSION}:
         return
-    # The backups of early releases lack some of these columns. Their keys aren't checked.
+    # Backups from early releases lack some of these columns, so their keys aren't checked.
     names = (f"{table}_id", "account_id" if table == ACCOUNT else "owner_id", "wrapped_key")
     if not set(names) <= set(columns):
         return

@@ -1,13 +1,17 @@
-"""Name the chunks of the backups that lie on the nodes.
+"""Define the chunk IDs of backups that are stored on the nodes.
 
-These chunks are in no table, because they must be found when the database is lost. Their IDs say what they are:
+These chunks aren't recorded in any table, because they must be found even if the database is lost. Instead, their IDs
+are self-describing:
 
-    fffffffffffe   serial (8)   random (4)   count of pieces (4)   position (4)          hexadecimal digits
+    fffffffffffe   serial (8)   random (4)   piece count (4)   position (4)          hexadecimal digits
 
-Piece 0 is the manifest, and the others hold the backup's file. The IDs sort after all random ones. The segments of the
-change log have the same form, and begin with fffffffffffb. A small segment is a single piece, in which it follows its
-manifest after a line break. The journals of earlier releases begin with fffffffffffd. A mark says that a restored drive
-was opened. Its ID ends in a signature, so that no node can invent one:
+Piece 0 is the manifest, and the other pieces contain the backup file. These IDs sort after all random IDs.
+
+Change log segments use the same format with the prefix fffffffffffb. A small segment is stored as a single piece: the
+manifest, a newline, then the content. Journals from earlier releases use the prefix fffffffffffd.
+
+A mark records that a restored server started accepting writes. Its ID ends with a signature, so that nodes can't forge
+one:
 
     fffffffffffc   generation (8)   signature (12)
 """
@@ -27,7 +31,7 @@ from cloudgrpc.core.encryption.sealing import Seal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# The IDs of the chunks begin with these prefixes.
+# Chunk ID prefixes.
 BACKUPS = "fffffffffffe"
 JOURNALS = "fffffffffffd"
 MARKS = "fffffffffffc"
@@ -35,14 +39,21 @@ SEGMENTS = "fffffffffffb"
 
 
 class Manifest(msgspec.Struct):
-    """`node_ids`: the nodes of the cluster at that time. Any of them may hold a later backup.
+    """Describes a backup or segment that is stored on the nodes.
 
-    `whole`: the names of the backups whose chunks were all kept at that time. None before 0.4.0.
-    `is_last`: the drive had stopped for a move.
-    `log_start`, `log_end`: the positions of the change log that a segment connects, or between which a backup was made.
-    Both are "" for a backup that no log follows.
-    `kept_positions`: the earlier positions to which an operator could go back at that time.
-    `generation`, `writer`, `history`: the file's place in its timeline, see `timelines`. Empty up to 0.6.0.
+    `node_ids`: the cluster's nodes at the time of writing. Any of them may have a later backup.
+
+    `whole`: the names of the backups that still had all their chunks at that time. None before 0.4.0.
+
+    `is_last`: whether the server had been stopped for a move.
+
+    `log_start`, `log_end`: the change log positions that a segment connects, or between which a backup was made. Both
+    are "" if no log follows the backup.
+
+    `kept_positions`: the earlier positions that an admin could restore at that time.
+
+    `generation`, `writer`, `history`: where the file belongs in its timeline (see `timelines`). Empty in 0.6.0 and
+    earlier.
     """
 
     made_at: int
@@ -68,14 +79,14 @@ def split_first_piece(data: bytes) -> tuple[Manifest, bytes]:
 
 
 def retention_s(backup_s: float, grace_s: float) -> float:
-    """Return for how long deleted data stays on the nodes and in automatic backups. The terms promise this."""
+    """Return how long deleted data stays on the nodes and in automatic backups, as promised in the terms."""
     return max(grace_s, backup_s * INTERVALS)
 
 
 @dataclass(frozen=True)
 class Piece:
     prefix: str
-    # This is the name of the piece's backup. Later backups have greater names.
+    # The name of the backup that this piece belongs to. Later backups have names that sort higher.
     name: str
     count: int
     position: int
@@ -89,7 +100,7 @@ class Piece:
         return f"{self.prefix}{self.name}{self.count:04x}{self.position:04x}"
 
     def seal(self, key: bytes) -> Seal:
-        """Derive a key for this piece alone, because the pieces' IDs begin alike, and so do their nonces."""
+        """Derive a separate key for this piece, because piece IDs share a prefix and so do their nonces."""
         return Seal(hmac.digest(key, b"cloudgrpc backup " + self.chunk_id.encode(), "sha256"))
 
 
@@ -98,12 +109,15 @@ def is_piece(chunk_id: str) -> bool:
 
 
 def without_pieces(chunk_ids: Iterable[str]) -> list[str]:
-    """Leave the backups out of a page of a node's list. A page that gets shorter is the last one with other chunks."""
+    """Remove backup pieces from one page of a node's chunk list.
+
+    Pieces sort last, so if any are removed, the later pages contain no regular chunks.
+    """
     return [chunk_id for chunk_id in chunk_ids if not is_piece(chunk_id)]
 
 
 def next_name(last: str, now_s: int, random_digits: str) -> str:
-    """Return a name that is greater than `last`, even if the clock went back."""
+    """Return a name that sorts after `last`, even if the clock has gone backwards."""
     return f"{max(int(last[:8] or '0', 16) + 1, min(now_s, 0xF000_0000)):08x}{random_digits[:4]}"
 
 
@@ -113,7 +127,7 @@ def serial_of(name: str) -> str:
 
 
 def next_generation(last: int, now_us: int) -> int:
-    """Return a generation after `last`. The clock orders two restores of one backup."""
+    """Return a generation higher than `last`. Using the clock orders two restores of the same backup."""
     return int(next_name(f"{last:08x}", now_us // 1_000_000, ""), 16)
 
 
@@ -123,6 +137,6 @@ def mark_id(generation: int, cluster_id: str, key: bytes) -> str:
 
 
 def generation_of(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
-    """Return the latest generation of which there is a true mark, or 0."""
+    """Return the highest generation that has a validly signed mark, or 0 if there is none."""
     claims = [(int(found[1], 16), one) for one in chunk_ids if (found := re.match(f"{MARKS}([0-9a-f]{{8}})", one))]
     return max((number for number, one in claims for key in keys if one == mark_id(number, cluster_id, key)), default=0)

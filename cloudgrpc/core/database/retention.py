@@ -1,7 +1,8 @@
-"""Choose the earlier moments that stay restorable (grandfather-father-son rotation).
+"""Choose which restore points to keep, using grandfather-father-son rotation.
 
-Time is counted in intervals of `backup_s`, and each backup that somebody asks for counts as one more. A moment has the
-number of the last interval at whose end the drive was in its state. So an unchanged drive needs no new moments.
+Time is measured in intervals of `backup_s`, and each manually requested backup counts as an extra interval. A restore
+point's number is the last interval that ended with the server in that state, so a server that doesn't change needs no
+new restore points.
 """
 
 from __future__ import annotations
@@ -14,25 +15,26 @@ if TYPE_CHECKING:
 
 KEPT_OF_EACH = 3
 
-# With these strides, hourly moments reach back by hours, by a day, and by a week.
+# With hourly restore points, these strides cover the last few hours, the last day and the last week.
 STRIDES = (1, 8, 64)
 
-# What was permanently deleted leaves the series within this many intervals.
+# The maximum number of intervals that permanently deleted data stays in the series.
 INTERVALS = KEPT_OF_EACH * STRIDES[-1]
 
-# A whole backup is made this many intervals after a permanent deletion. When the earlier one must go, the series then
-# still reaches back by two of the longest strides.
+# The number of intervals between a permanent deletion and the next full backup. When the earlier backup has to be
+# removed, the series still goes back two of the longest strides.
 INTERVALS_AFTER_ERASURE = STRIDES[-1]
 
-# This many attempts at a whole backup may be running, on different gateways. Crashes have interrupted any earlier ones.
+# The maximum number of full backups that may be running on different gateways. Any earlier unfinished attempts were
+# interrupted by a crash.
 MAX_RUNNING = 3
 
 
 @dataclass(frozen=True)
 class Moment:
-    """A whole backup (`is_base`), or a position of the log. An unfinished backup has no number.
+    """A restore point: a full backup (`is_base`) or a log position. An unfinished backup has no number.
 
-    `is_expired`: it holds something that was permanently deleted more than INTERVALS ago.
+    `is_expired`: whether it contains data that was permanently deleted more than `INTERVALS` intervals ago.
     """
 
     name: str
@@ -44,18 +46,21 @@ class Moment:
 
 
 def kept_numbers(present: int) -> set[int]:
-    """Return the intervals whose last states are kept when the interval `present` has ended."""
+    """Return the intervals whose final states are kept once the interval `present` has ended."""
     numbers = {(present // stride - back) * stride for stride in STRIDES for back in range(KEPT_OF_EACH)}
     return {number for number in numbers if number >= 0}
 
 
 def obsolete(moments: Sequence[Moment], intervals_since: int) -> set[str]:
-    """Return the names of the needless moments, when this many intervals have ended since the last of them."""
+    """Return the names of the restore points that are no longer needed.
+
+    `intervals_since` is the number of intervals that have ended since the last restore point.
+    """
     by_number = {one.number: one for one in moments if one.number is not None}
     bases = sorted((one for one in by_number.values() if one.is_base), key=lambda one: one.name)
     good_bases = [one for one in bases if not one.has_failed]
 
-    # The last attempt that has ended reports its failure, and later ones may still be running.
+    # Keep the last attempt that ended, so that its failure can be reported, and later ones, which may still be running.
     attempts = [one for one in moments if one.is_base]
     last_ended = max((one.name for one in attempts if one.has_failed or one.number is not None), default="")
     running = sorted(one.name for one in attempts if one.name > last_ended)[-MAX_RUNNING:]
@@ -64,7 +69,7 @@ def obsolete(moments: Sequence[Moment], intervals_since: int) -> set[str]:
     if not by_number:
         return {one.name for one in moments if one not in staying}
 
-    # The numbering continues from the last moment.
+    # Keep the last restore point, because the numbering continues from it.
     staying.add(by_number[max(by_number)])
     for wanted in kept_numbers(max(by_number) + intervals_since):
         covering = [number for number in by_number if number >= wanted]

@@ -1,7 +1,8 @@
-"""Decide how a revocation from after a backup changes a link or share that the backup has brought back.
+"""Decide how a revocation made after a backup affects a link or share restored from that backup.
 
-The restored files are older than the revocation. An owner may have taken a file out of a folder, and only then removed
-the password of its link. So later terms are never simply copied: of each term, the stricter value counts.
+The restored files are older than the revocation. For example, an owner may have moved a file out of a folder before
+removing the password from the folder's link. So the later terms are never simply copied: the stricter value of each
+term wins.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    """What a revocation is about. Summaries list the kinds in this order."""
+    """What a revocation applies to. Summaries list the kinds in this order."""
 
     TAKEDOWN = "takedown"
     ACCOUNT = "account"
@@ -31,7 +32,7 @@ class Kind(StrEnum):
     INVITATION = "invitation"
 
 
-# Each value of `LinkTerms.access` allows these things.
+# The permissions that each value of `LinkTerms.access` grants.
 RIGHTS = {
     "read": {"download"},
     "drop": {"upload"},
@@ -42,16 +43,17 @@ RIGHTS = {
 
 
 def stricter_terms(restored: LinkTerms, later: LinkTerms) -> LinkTerms | None:
-    """Return the terms of a link that allow only what both allow, or None if that is nothing.
+    """Return link terms that allow only what both sets of terms allow, or None if they have no overlap.
 
-    `restored` are the terms in the backup, and `later` are those that the owner chose afterwards. A later password
-    replaces the restored one, but a removed password stays. After None, the caller deletes the link.
+    `restored` is from the backup, and `later` is what the owner chose afterwards. A later password replaces the
+    restored one, but if the password was removed later, the restored one is kept. If the result is None, the caller
+    deletes the link.
     """
     common_rights = RIGHTS[restored.access] & RIGHTS[later.access]
     if not common_rights:
         return None
 
-    # A limit of 0 downloads means that there is none.
+    # A download limit of 0 means unlimited.
     download_limits = [terms.max_downloads for terms in (restored, later) if terms.max_downloads]
     return replace(
         restored,
@@ -69,5 +71,5 @@ def stricter_permission(restored: str, later: str) -> str:
 
 
 def earlier_end(restored_at: int | None, later_at: int | None) -> int | None:
-    """Return the earlier of two times of expiry. None means never."""
+    """Return the earlier of two expiry times. None means never."""
     return min((moment for moment in (restored_at, later_at) if moment is not None), default=None)

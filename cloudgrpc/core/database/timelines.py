@@ -1,14 +1,15 @@
-"""Tell which files of the change log lead up to a state, and which belong to another timeline (version vectors).
+"""Use version vectors to tell which change log files lead up to a state, and which are on another timeline.
 
-Names only say which file was written later. After a rollback of the database, or when a replaced server boots again,
-the log has two branches, and a later name can belong to either. So each gateway process has a random writer ID, and the
-database records the last name that it gave to each writer. That record is its history, and every file carries a copy.
-A file leads up to a state exactly if the state's history includes the file's name.
+A file's name only tells you when it was written relative to others. After a database rollback, or when a replaced
+server boots again, the log has two branches, and a later name can belong to either. So each gateway process has a
+random writer ID, and the database records the last name it assigned to each writer. This record is the database's
+history, and every file includes a copy. A file leads up to a state if and only if the state's history includes the
+file's name.
 
-A timeline is a file that no other file includes, together with all the files that it includes. The newest timeline is
-the one with the highest generation, which rises whenever an admin reopens a server, and then with the latest name.
+A timeline consists of a file that no other file includes, plus all the files it includes. The newest timeline is the
+one with the highest generation, which increases whenever an admin reopens a server. Ties go to the latest name.
 
-Files from 0.6.0 and earlier have no writer. They are ordered by name alone.
+Files from 0.6.0 and earlier have no writer, and are ordered by name alone.
 """
 
 from __future__ import annotations
@@ -23,22 +24,22 @@ from cloudgrpc.core.clock import DAY_US, SECOND_US
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# The last name of each writer. The entry under ANY_WRITER applies to all writers that aren't listed.
+# The last name assigned to each writer. The `ANY_WRITER` entry applies to all unlisted writers.
 History = dict[str, str]
 ANY_WRITER = ""
 
-# Every manifest carries the history, at about 26 bytes per writer.
+# Limits the size of the history, which adds about 26 bytes per writer to every manifest.
 MAX_WRITERS = 64
 
-# A failover under a running gateway may lose segments from a period this long without stopping the server.
+# The longest span of segments that can be lost in a failover under a running gateway without stopping the server.
 FAILOVER_US = 30 * SECOND_US
 
-# A timeline that turns up after the retention period is still kept this long, so that the admin can act on the alert.
+# How long to keep a timeline that is discovered after the retention period, so the admin can respond to the alert.
 MIN_NOTICE_US = DAY_US
 
 
 class LogPoint(msgspec.Struct, frozen=True):
-    """A position of the log, or the name of a full backup, with the history that leads up to it."""
+    """A log position or the name of a full backup, with the history that leads up to it."""
 
     position: str
     writer: str
@@ -48,7 +49,7 @@ class LogPoint(msgspec.Struct, frozen=True):
         return self.position <= history.get(self.writer, history.get(ANY_WRITER, ""))
 
     def includes(self, other: LogPoint) -> bool:
-        """Return whether the other point is this one, or leads up to it."""
+        """Return whether `other` is this point or one of its ancestors."""
         if other.position > self.position:
             return False
         return other.is_in(self.history) if self.writer else not other.writer
@@ -75,11 +76,13 @@ class LogFile(Protocol):
 
 @dataclass(frozen=True)
 class Divergence:
-    """A timeline on the nodes with changes that the database lacks.
+    """A timeline on the nodes that has changes missing from the database.
 
-    `restore_name`: its newest restore point, or "" if none of those changes can be restored.
-    `forked_at`: the time of the last state that both have in common, or 0 if that is unknown.
-    `is_brief`: no more is missing than a failover may lose.
+    `restore_name`: the timeline's newest restore point, or "" if none of the missing changes can be restored.
+
+    `forked_at`: the time of the last state that the timeline and the database share, or 0 if unknown.
+
+    `is_brief`: whether the loss is within what a failover is allowed to lose.
     """
 
     point: LogPoint
@@ -91,7 +94,10 @@ class Divergence:
 
 
 def extended(history: History, writer: str, name: str) -> History:
-    """Return the history after a writer was given a name. The oldest writer is folded into ANY_WRITER if necessary."""
+    """Return the history with `name` assigned to `writer`.
+
+    If there are too many writers, the oldest is merged into `ANY_WRITER`.
+    """
     writers = {one: last for one, last in history.items() if one != ANY_WRITER} | {writer: name}
     floor = history.get(ANY_WRITER, "")
     if len(writers) > MAX_WRITERS:
@@ -110,13 +116,14 @@ def heads(points: Iterable[LogPoint]) -> list[LogPoint]:
 
 
 def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_since_at: int) -> bool:
-    """Return whether a database lacks so little of a timeline that it may continue without an admin.
+    """Return whether the database is missing so little of a timeline that it can carry on without an admin.
 
-    That is one segment, or a few seconds of the log if the gateway was already running when they were written. A
-    gateway outlives the failover of its database, but not the rollback of its machine.
+    The limit is one segment, or a few seconds of the log if the gateway was already running when they were written. A
+    gateway survives a database failover, but not a rollback of its own machine.
     """
     segments = sorted((file for file in lost if file.is_segment), key=lambda file: file.point.position)
-    # A merged segment stands for many, and more of the log may be on offline nodes if there is a gap before the first.
+    # A merged segment represents many segments. And if there's a gap before the first segment, more of the log may be
+    # on offline nodes.
     if (
         not segments
         or segments[0].start not in known_positions
@@ -128,20 +135,21 @@ def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_si
 
 
 def is_brief_failover(last: LogFile, history: History, shipped_at: int, running_since_at: int) -> bool:
-    """Return whether a timeline continues a database's history, and ends seconds after that database's last segment.
+    """Return whether a timeline continues the database's history and ends seconds after its last segment.
 
-    Unlike `is_brief_loss`, this also works if the lost segments have already been merged with earlier ones.
-    `last`: the timeline's last file. `shipped_at`: the time of the database's last segment.
+    Unlike `is_brief_loss`, this works even if the lost segments have already been merged with earlier ones. `last` is
+    the timeline's last file, and `shipped_at` is the time of the database's last segment.
     """
     is_continuation = all(LogPoint(name, writer, {}).is_in(last.point.history) for writer, name in history.items())
     return is_continuation and running_since_at <= shipped_at <= last.made_at <= shipped_at + FAILOVER_US
 
 
 def expiry(abandoned_at: int, noticed_at: int, grace_us: int, retention_us: int) -> int:
-    """Return when an abandoned timeline is deleted.
+    """Return when an abandoned timeline should be deleted.
 
-    It stays for the grace period. But it contains files that were deleted after it was abandoned, so one that turns up
-    late must still leave the nodes within the retention period that the terms promise.
+    A timeline is normally kept for the grace period. However, it contains files that were deleted after it was
+    abandoned, so if it's discovered late, it must still be removed from the nodes within the retention period promised
+    in the terms.
     """
     promised_at = max(abandoned_at + retention_us, noticed_at + MIN_NOTICE_US)
     return min(noticed_at + grace_us, promised_at)

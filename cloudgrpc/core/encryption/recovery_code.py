@@ -1,7 +1,7 @@
-"""Write and read recovery codes: 136 random bits in seven groups, each of which ends in a check character.
+"""Generate and parse recovery codes: 136 random bits in seven groups, each ending in a check character.
 
-The check is a weighted sum modulo a prime, as in ISBN-10. It notices every wrong character and every swap of two
-characters in a group. It includes the group's number, so it notices swapped groups too.
+The check character is a weighted sum modulo a prime, as in ISBN-10. It detects any single wrong character and any swap
+of two characters within a group. The sum includes the group number, so it detects swapped groups too.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from cloudgrpc.errors import RecoveryCodeIncomplete, RecoveryCodeMistyped
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# These 29 characters lack the letters that handwriting confuses with others.
+# 29 characters, omitting letters that are easily confused in handwriting.
 LETTERS = "0123456789ACDEFGHJKMNPQRTVWXY"
 LOOK_ALIKES = str.maketrans("OILZSBU", "011258V")
 
@@ -24,14 +24,17 @@ LENGTH = GROUPS * GROUP_LENGTH
 
 
 def new(choose: Callable[[str], str]) -> str:
-    """Return a new code. `choose` returns a random one of the given characters."""
+    """Return a new code. `choose` picks a random character from the string it's given."""
     letters = "".join(choose(LETTERS) for _ in range(LENGTH - GROUPS))
     groups = _split(letters, GROUP_LENGTH - 1)
     return "-".join(group + _check_character(number, group) for number, group in enumerate(groups, 1))
 
 
 def parsed(typed: str) -> str:
-    """Return a typed code as `new` gave it. Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped."""
+    """Validate a typed code, and return it in the same format as `new`.
+
+    Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped.
+    """
     letters = _normalized(typed)
     if len(letters) != LENGTH:
         raise RecoveryCodeIncomplete(typed=len(letters), expected=LENGTH)
@@ -43,7 +46,7 @@ def parsed(typed: str) -> str:
 
 
 def is_group(code: str, number: int, typed: str) -> bool:
-    """Return whether `typed` is the group with this number, which counts from 1."""
+    """Return whether `typed` matches the given group of the code. Groups are numbered from 1."""
     return _normalized(typed) == code.split("-")[number - 1]
 
 

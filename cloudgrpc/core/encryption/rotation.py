@@ -1,8 +1,7 @@
-"""Read and change the files of secrets, so that secrets can be rotated without downtime.
+"""Read and edit secret files, so that secrets can be rotated without downtime.
 
-Such a file has one value per line. Processes use the first value, but accept all of them. To rotate a secret, first add
-a new value at the end of the file. Then make it the first value. Remove the old value when every process uses the new
-one.
+A secret file has one value per line. Processes use the first value, but accept any of them. To rotate a secret, append
+a new value to the file, then move it to the top. Remove the old value once every process is using the new one.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from cloudgrpc.errors import SecretInUse, SecretUnknown, SettingsWrong
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-# A secret needs this many characters, here as in the settings.
+# The minimum length of a secret, the same as in the settings.
 SHORTEST = 16
 
 MASTER_BYTES = 32
@@ -28,7 +27,7 @@ Lines = tuple[str, ...]
 
 
 class AnySecret(Protocol):
-    """A secret with which gateway and nodes authenticate each other. Read it at each use, because it can be rotated."""
+    """A secret that the gateway and nodes use to authenticate each other. It can be rotated, so read it on each use."""
 
     @property
     def current(self) -> str: ...
@@ -39,21 +38,21 @@ class AnySecret(Protocol):
 
 @dataclass(frozen=True)
 class MasterKeys:
-    """All master keys by ID. `current` is the ID of the one that wraps new account keys, "" if there is none."""
+    """All master keys by ID. `current` is the ID of the key that wraps new account keys, or "" if there is none."""
 
     keys: Mapping[str, bytes]
     current: str
 
 
 def lines_of(text: str) -> Lines:
-    """Return the lines that are not empty, in order and without duplicates."""
+    """Return the non-empty lines, in order and without duplicates."""
     return tuple(dict.fromkeys(line for line in map(str.strip, text.splitlines()) if line))
 
 
 def secret_lines(text: str, source: object) -> Lines:
-    """Return the values in a secret's file. `source` names the file in errors.
+    """Return the values in a secret file. `source` identifies the file in error messages.
 
-    Raises: SettingsWrong, whose text never contains a secret.
+    Raises: SettingsWrong, whose message never contains a secret.
     """
     lines = lines_of(text)
     if not lines or min(map(len, lines)) < SHORTEST:
@@ -64,7 +63,7 @@ def secret_lines(text: str, source: object) -> Lines:
 
 
 def master_keys(text: str, source: object) -> MasterKeys:
-    """Return the master keys in a file's `text`. Raises: SettingsWrong, whose text never contains a key."""
+    """Parse the contents of a master key file. Raises: SettingsWrong, whose message never contains a key."""
     lines = lines_of(text)
     if not lines:
         raise SettingsWrong(faults=f"{source}: the contents are damaged; no master key was found")
@@ -73,7 +72,7 @@ def master_keys(text: str, source: object) -> MasterKeys:
 
 
 def master_key(line: str, source: object) -> bytes:
-    """Decode one line of the file of master keys. `source` names the file in errors. Raises: SettingsWrong."""
+    """Decode one line of a master key file. `source` identifies the file in errors. Raises: SettingsWrong."""
     try:
         key = base64.b64decode(line, validate=True)
     except (binascii.Error, ValueError):
@@ -86,19 +85,19 @@ def master_key(line: str, source: object) -> bytes:
 
 
 def fingerprint(secret: bytes) -> str:
-    """Return the beginning of a secret's digest, which people and logs may see. For a master key it is also the ID."""
+    """Return a prefix of a secret's digest that is safe to display and log. For a master key, this is its ID."""
     return hashlib.sha256(secret).hexdigest()[:FINGERPRINT_DIGITS]
 
 
 def print_of(line: str, place: object, *, is_key: bool) -> str:
-    """Return the fingerprint of the secret in a line. `is_key` says that it is a master key. Raises: SettingsWrong."""
+    """Return the fingerprint of the secret on a line. Set `is_key` for a master key. Raises: SettingsWrong."""
     if is_key:
         return fingerprint(master_key(line, place))
     return fingerprint(secret_lines(line, place)[0].encode())
 
 
 def place_of(prints: Sequence[str], wanted: str) -> int:
-    """Return the index of the line with the wanted fingerprint. Raises: SecretUnknown."""
+    """Return the index of the line with the given fingerprint. Raises: SecretUnknown."""
     if wanted not in prints:
         raise SecretUnknown(fingerprint=wanted, known=", ".join(prints) or "none")
     return prints.index(wanted)

@@ -1,15 +1,15 @@
-"""Encrypt file contents, so that disks and databases reveal nothing about them. Encrypted data is called sealed.
+"""Encrypt file contents, so that disks and databases reveal nothing about them. "Sealed" means encrypted.
 
     master key     belongs to the cluster; never in the database
       wraps an account key, one for each account           "<master id>:<base64>"
         wraps a data key, one for each content             "<base64>"
           encrypts the content's chunks and its digest     "sealed:<base64>"
 
-A content is the bytes of one version of a file. Copies of the file share its chunks, and therefore its data key.
+A "content" is the bytes of one file version. Copies of the file share its chunks, and therefore its data key.
 
-Each key has 32 random bytes and is wrapped as in RFC 3394. Chunks are encrypted with AES-256-GCM. The nonce is the
-beginning of the chunk's ID, which is random and never reused. AES-GCM also authenticates the chunk's ID and position,
-and its codec if it is compressed.
+Each key is 32 random bytes, wrapped according to RFC 3394. Chunks are encrypted with AES-256-GCM. The nonce is a prefix
+of the chunk ID, which is random and never reused. AES-GCM also authenticates the chunk's ID and position, and its codec
+if it's compressed.
 """
 
 from __future__ import annotations
@@ -33,42 +33,42 @@ if TYPE_CHECKING:
 
 KEY_BYTES = 32
 
-# Each encrypted chunk ends with an AES-GCM tag of this length.
+# The length of the AES-GCM tag at the end of each encrypted chunk.
 TAG_BYTES = 16
 
-# This names the codec of a compressed chunk.
+# The codec name for compressed chunks.
 ZSTD = b"zstd"
 
 SEALED = "sealed:"
 
-# The seals of this many recent contents are cached, because clients often ask for the same content again at once.
+# How many recently used seals to cache. Clients often request the same content again straight away.
 SEALS = 128
 
-# This many unwrapped account keys are kept in memory.
+# How many unwrapped account keys to cache.
 ACCOUNT_KEYS = 4096
 
 _NONCE_BYTES = 12
 
-# The position is signed, because previews have negative positions.
+# A signed integer, because previews have negative positions.
 _POSITION = struct.Struct(">q")
 
 _DIGESTS = b"cloudgrpc digest"
 _TEXTS = b"cloudgrpc text"
 _TAIL = b"tail"
 
-# This label is authenticated with a thumbnail, so that a thumbnail cannot pass for a digest.
+# Associated data for thumbnails, so that a thumbnail can't be passed off as a digest.
 _THUMBNAIL = b"thumbnail"
 
 
 class Seal:
-    """Encrypt and decrypt the chunks, the digest and the thumbnail of one content with its data key."""
+    """Encrypts and decrypts a content's chunks, digest and thumbnail with its data key."""
 
     def __init__(self, data_key: bytes) -> None:
         self._key = data_key
 
     @property
     def data_key(self) -> bytes:
-        """The key itself, for a client that may read or write this content."""
+        """The raw key, for a client that is allowed to read or write this content."""
         return self._key
 
     def close(
@@ -76,8 +76,8 @@ class Seal:
     ) -> None:
         """Encrypt a chunk into `buffer`, and append the tag.
 
-        `parts` are the pieces of the chunk in order. `buffer` must be exactly as long as all parts and the tag.
-        Never encrypt twice with the same chunk ID: the nonce would repeat, which breaks AES-GCM.
+        `parts` are the pieces of the chunk, in order. The length of `buffer` must equal the total length of the parts
+        plus the tag. Never encrypt twice with the same chunk ID: that reuses the nonce, which breaks AES-GCM.
         """
         nonce, bound = _nonce_and_bound(chunk_id, position, codec)
         if len(parts) == 1:
@@ -93,12 +93,12 @@ class Seal:
     def open(
         self, chunk_id: str, position: int, data: bytes | memoryview, *buffers: memoryview, codec: bytes = b""
     ) -> None:
-        """Decrypt a chunk, and fill `buffers` with it one after the other.
+        """Decrypt a chunk into `buffers`, filling them in order.
 
-        The buffers must together be exactly as long as `data` without its tag.
+        The total length of the buffers must equal the length of `data` without its tag.
 
-        Raises: ChunkCorrupt if the data was not encrypted with this key for this chunk ID, position and codec. The
-        buffers then contain bytes that must not be used.
+        Raises: ChunkCorrupt if the data wasn't encrypted with this key, chunk ID, position and codec. In that case, the
+        contents of the buffers must not be used.
         """
         nonce, bound = _nonce_and_bound(chunk_id, position, codec)
         try:
@@ -141,11 +141,11 @@ class Seal:
             raise KeyDamaged(what="a thumbnail") from error
 
     def close_tail(self, offset: int, data: bytes) -> str:
-        """Encrypt bytes of an unfinished upload that begin at `offset`. They may be encrypted again with more."""
+        """Encrypt the bytes of an unfinished upload from `offset`. They may be re-encrypted with more appended."""
         return _encoded(self._digests.encrypt(data, [_TAIL, _POSITION.pack(offset)]))
 
     def open_tail(self, offset: int, text: str) -> bytes:
-        """Raises: KeyDamaged."""
+        """Decrypt the tail of an unfinished upload. Raises: KeyDamaged."""
         try:
             return self._digests.decrypt(_decoded(text, "an upload"), [_TAIL, _POSITION.pack(offset)])
         except InvalidTag as error:
@@ -157,12 +157,15 @@ class Seal:
 
     @functools.cached_property
     def _digests(self) -> AESSIV:
-        """Return the cipher for digests and thumbnails. With its own key and no nonce, it cannot weaken chunks."""
+        """Return the cipher for digests and thumbnails.
+
+        It has its own key and no nonce, so it can't weaken chunk encryption.
+        """
         return AESSIV(hmac.digest(self._key, _DIGESTS, "sha512"))
 
 
 class AccountKey:
-    """Wrap and unwrap the data keys of all contents that one account owns."""
+    """Wraps and unwraps the data keys for all of an account's contents."""
 
     def __init__(self, key: bytes) -> None:
         self._key = key
@@ -175,12 +178,12 @@ class AccountKey:
         return _unwrapped(self._key, text, "a file")
 
     def keyed_digest(self, text: str) -> str:
-        """Return a digest by which a text is found again, but which nobody can compute without this key."""
+        """Return a digest for looking up `text`, which can't be computed without this key."""
         return hmac.digest(hmac.digest(self._key, _DIGESTS, "sha256"), text.encode(), "sha256")[:16].hex()
 
 
 class Keyring:
-    """The master keys by ID. `current` is the ID of the key that wraps new account keys. Others unwrap older ones."""
+    """The master keys by ID. `current` is the ID of the key that wraps new account keys. The rest unwrap older ones."""
 
     def __init__(self, keys: Mapping[str, bytes], current: str) -> None:
         self._keys = dict(keys)
@@ -193,7 +196,7 @@ class Keyring:
         return frozenset(self._keys)
 
     def make_account_key(self, fresh: bytes) -> str:
-        """Wrap a new account key with the current master key. `fresh` is that new key: 32 random bytes."""
+        """Wrap a new account key with the current master key. `fresh` is the new key: 32 random bytes."""
         return f"{self.current}:{_encoded(aes_key_wrap(self._keys[self.current], fresh))}"
 
     def account_key(self, wrapped: str) -> AccountKey:
@@ -216,12 +219,12 @@ class Keyring:
 
 
 def close_text(secret: bytes, owner_id: str, text: str) -> str:
-    """Encrypt a short text of an account that may get lost, such as a phone number to offer again."""
+    """Encrypt a short, non-essential piece of account data, such as a phone number to suggest next time."""
     return _encoded(AESSIV(hmac.digest(secret, _TEXTS, "sha512")).encrypt(text.encode(), [owner_id.encode()]))
 
 
 def open_text(secret: bytes, owner_id: str, sealed: str) -> str:
-    """Return the text, or "" if there is none or the secret has changed."""
+    """Decrypt a text. Return "" if there is none or the secret has changed."""
     try:
         return AESSIV(hmac.digest(secret, _TEXTS, "sha512")).decrypt(_decoded(sealed, ""), [owner_id.encode()]).decode()
     except (InvalidTag, KeyDamaged, ValueError):
@@ -234,7 +237,7 @@ def master_id(wrapped: str) -> str:
 
 
 def _nonce_and_bound(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
-    """Return the nonce for a chunk, and the additional data that AES-GCM authenticates with the chunk."""
+    """Return a chunk's nonce and the associated data that AES-GCM authenticates with it."""
     whole = bytes.fromhex(chunk_id)
     return whole[:_NONCE_BYTES], whole + _POSITION.pack(position) + codec
 

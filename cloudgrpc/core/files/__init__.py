@@ -1,1 +1,1 @@
-"""Rules for file names and paths, and the comparison of folders for a sync."""
+"""Rules for file names and paths, and folder comparison for syncing."""

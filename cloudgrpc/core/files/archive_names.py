@@ -1,7 +1,7 @@
-"""Choose names for the files in an archive, so that every system can extract it, and only into the chosen folder.
+"""Name the files in an archive so that it can be extracted on any system, and only into the chosen folder.
 
-Names in the drive may contain everything but slashes. Windows takes a backslash for a slash and C: for a disk, ignores
-dots and spaces at the end, refuses some characters and names, and takes A.txt and a.txt for the same file.
+Names in the drive may contain anything except slashes. Windows treats a backslash as a slash and C: as a disk, ignores
+trailing dots and spaces, rejects some characters and names, and treats A.txt and a.txt as the same file.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ DEVICE = re.compile(r"\A(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORE
 
 
 def portable(name: str) -> str:
-    """Return the name with `_` in place of what some systems refuse."""
+    """Return the name with `_` in place of anything that some systems reject."""
     return DEVICE.sub(r"_\1", REFUSED.sub("_", name), count=1) if name else "_"
 
 
@@ -26,7 +26,7 @@ class FolderNames:
         self._taken: set[str] = set()
 
     def add(self, name: str) -> str:
-        """Return the name under which to store an entry. Equal names are numbered."""
+        """Return the name to store an entry under. Duplicate names are numbered."""
         chosen = portable(name)
         if _key(chosen) in self._taken:
             chosen = free_name(chosen, lambda candidate: _key(candidate) in self._taken)

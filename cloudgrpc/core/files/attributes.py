@@ -1,7 +1,7 @@
-"""Describe and check what is kept with a file besides its content: time of change, mode and link target.
+"""Define and validate the attributes stored with a file: modification time, mode and symlink target.
 
-A symbolic link is a file whose content is its target, as in git. Sizes, digests and the quota therefore need no special
-case, and a client that knows no links gets a small text file.
+As in git, a symlink is a file whose content is its target. This means that sizes, digests and quotas need no special
+case, and clients that don't support symlinks get a small text file.
 """
 
 from __future__ import annotations
@@ -14,28 +14,28 @@ from blake3 import blake3
 
 from cloudgrpc.errors import InvalidField
 
-# The bits for setuid and setgid are left out, because they must not travel between people.
+# Excludes the setuid and setgid bits, which must not be passed from one user to another.
 MODE_BITS = 0o777
 
-# This range covers the years 1677 to 2262.
+# The years 1677 to 2262.
 TIME_RANGE_NS = range(-(1 << 63), 1 << 63)
 
-# This is the limit of macOS for the target of a link.
+# The maximum length of a symlink target on macOS.
 LINK_BYTES = 1024
 
 
 @dataclass(frozen=True)
 class Attributes:
-    """What the client reported about a file or folder. None means that it reported nothing."""
+    """The attributes that a client reported for a file or folder. None means not reported."""
 
-    # The time counts from 1970, by the client's clock.
+    # Nanoseconds since 1970, by the client's clock.
     modified_ns: int | None = None
     mode: int | None = None
-    # The target is "" if the entry is no symbolic link.
+    # The symlink target, or "" if the entry isn't a symlink.
     link_target: str = ""
-    # Somebody other than the reader chose the mode or the link.
+    # Whether someone other than the reader set the mode or the symlink.
     is_foreign: bool = field(default=False, compare=False)
-    # The time counts from 1970. Only sync apps report it, and they recognise their own uploads by it.
+    # Seconds since 1970. Only reported by sync apps, which use it to recognise their own uploads.
     creation_s: int | None = None
 
     def check(self) -> Attributes:
@@ -47,13 +47,16 @@ class Attributes:
         return self
 
     def check_content(self, size_bytes: int, digest: str | None = None) -> None:
-        """Check that the content of a link is its target. `digest`: None if not known yet. Raises: InvalidField."""
+        """Check that a symlink's content is its target. Raises: InvalidField.
+
+        `digest` is None if it isn't known yet.
+        """
         target = self.link_target.encode()
         if target and (size_bytes != len(target) or digest not in {None, f"blake3:{blake3(target).hexdigest()}"}):
             raise InvalidField(field="link_target", reason="must match the file's contents")
 
     def over(self, earlier: Attributes) -> Attributes:
-        """Return `earlier` with this time and mode, where they are given."""
+        """Return `earlier`, overridden with this time and mode where they're set."""
         return Attributes(
             earlier.modified_ns if self.modified_ns is None else self.modified_ns,
             earlier.mode if self.mode is None else self.mode,
@@ -65,7 +68,7 @@ NO_ATTRIBUTES = Attributes()
 
 
 def link_fault(target: str) -> str:
-    """Return why the target of a link cannot be stored, or "" if it can."""
+    """Return the reason why a symlink target can't be stored, or "" if it can."""
     if len(target.encode("utf-8", "surrogatepass")) > LINK_BYTES:
         return f"must not be longer than {LINK_BYTES} bytes"
     if any(unicodedata.category(letter) in {"Cc", "Cs"} for letter in target):
@@ -74,9 +77,10 @@ def link_fault(target: str) -> str:
 
 
 def stays_inside(target: str, depth: int) -> bool:
-    """Return whether a link leads to a place in a folder, on every system. `depth`: 0 for a link directly in it.
+    """Return whether a symlink's target stays inside a folder on every system.
 
-    `..` counts only at the beginning. After a name it can lead anywhere, because that name may be a link.
+    `depth` is 0 for a symlink directly in the folder. `..` is only allowed at the start of the target. After a name it
+    could lead anywhere, because that name may itself be a symlink.
     """
     if target.startswith("/") or "\\" in target or target[1:2] == ":":
         return False

@@ -1,7 +1,7 @@
-"""Define the readable file in which an export keeps what ordinary files cannot hold, and from which an import reads it.
+"""Define the human-readable file in which an export stores what regular files can't, for an import to read.
 
-The file ADDRESS.json lies beside the folder ADDRESS. Each path in it is relative to that folder, has "/" between its
-names, and is spelled as on the disk.
+The file ADDRESS.json is stored next to the folder ADDRESS. Its paths are relative to that folder, use "/" as the
+separator, and are spelled as they are on disk.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class ExportedCaption(msgspec.Struct):
 
 
 class ExportedAccount(msgspec.Struct):
-    """The albums and marks of one account. `cloudgrpc_export` is the number of the format."""
+    """An account's albums and annotations. `cloudgrpc_export` is the format version."""
 
     cloudgrpc_export: int
     address: str
@@ -34,17 +34,18 @@ class ExportedAccount(msgspec.Struct):
     favourites: list[str] = []
     captions: dict[str, ExportedCaption] = {}
 
-    # These are the dates that the owner gave to photos, by path, as RFC 3339. The camera's clock counts as UTC.
+    # Photo dates set by the owner, by path, in RFC 3339 format. The camera's clock is treated as UTC.
     corrected_dates: dict[str, str] = {}
 
-    # The owner does not want to be reminded of these days, such as "2024-03-15".
+    # Days that the owner doesn't want to be reminded of, such as "2024-03-15".
     hidden_days: list[str] = []
 
-    # The owner has hidden these files and folders from the timeline (true), or has shown them again (false).
+    # Files and folders that the owner has hidden from the timeline (true) or unhidden (false).
     hidden: dict[str, bool] = {}
     hides_screenshots: bool = False
 
-    # The disk could not hold the names of these files and folders. Each path maps to its last name in the drive.
+    # Files and folders whose names couldn't be stored on the disk. Maps each path to the original name of its last
+    # component.
     original_names: dict[str, str] = {}
 
     def encode(self) -> bytes:

@@ -1,7 +1,7 @@
-"""Say where a change happened, and what of it may be seen from inside one folder.
+"""Describe where a change happened, and how much of it is visible from inside a given folder.
 
-An event keeps the way to its entry as it was at that time. So a folder's history never shows what happened elsewhere,
-wherever things were moved later.
+An event stores the path that its entry had at the time, so a folder's history never shows what happened elsewhere, no
+matter where things are moved later.
 """
 
 from __future__ import annotations
@@ -10,10 +10,10 @@ from dataclasses import dataclass
 
 from cloudgrpc.core.files.temporary_names import is_temporary
 
-# A way has the ID and the name of each entry from the root folder down.
+# The ID and name of each entry on a path, from the root folder down.
 Way = tuple[tuple[str, str], ...]
 
-# This many digits of an ID are enough to tell the folders of one drive apart.
+# The ID prefix length that's enough to tell the folders in one drive apart.
 ID_DIGITS = 12
 
 SENTENCES = {
@@ -30,27 +30,33 @@ SENTENCES = {
 
 @dataclass(frozen=True)
 class Change:
-    """What happened to the entry at the end of `way`. `action` is one of SENTENCES. `before`: only for "moved"."""
+    """A change to the entry at the end of `way`.
+
+    `action` is a key of `SENTENCES`. `before` is only set for "moved".
+    """
 
     action: str
     way: Way
     before: Way = ()
 
     def without_temporary_files(self) -> Change | None:
-        """Return the change as people understand the steps in which a program saves a document."""
+        """Return the change as a user would see it, hiding the temporary files that programs use when saving."""
         if is_temporary(self.way[-1][1]):
             return None
         return Change("changed", self.way) if self.before and is_temporary(self.before[-1][1]) else self
 
     def stored(self) -> str:
-        """Return the text for `Event.change`. No name is empty or has a slash, so none can imitate a `mark`."""
+        """Serialise the change for `Event.change`.
+
+        Names are never empty and never contain a slash, so a name can't be mistaken for a `mark`.
+        """
         ways = ("".join(mark(entry_id) + name for entry_id, name in way) for way in (self.way, self.before))
         return "/".join([self.action, *ways])
 
 
 @dataclass(frozen=True)
 class Seen:
-    """A change inside a folder, with paths that begin below the folder."""
+    """A change inside a folder, with paths relative to that folder."""
 
     action: str
     path: str
@@ -62,16 +68,19 @@ class Seen:
 
 
 def mark(entry_id: str) -> str:
-    """Return what a stored change contains if it happened at or below the entry. "" stands for the root folder."""
+    """Return the marker that a serialised change contains if it happened at or below the entry.
+
+    An `entry_id` of "" means the root folder.
+    """
     return f"/{entry_id[:ID_DIGITS]}"
 
 
 def seen_from(folder_id: str, stored: str) -> Seen | None:
-    """Return a stored change as it looks inside a folder, or None if nothing changed there.
+    """Return a serialised change as seen from inside a folder, or None if nothing changed there.
 
-    `folder_id` is "" for the root folder. `stored` comes from `Change.stored`: the action, the entry's way, and after a
-    move its earlier way. A move across the folder's border shows only its inner end. If both paths are equal, the
-    folder itself or one above it was moved, which changes nothing inside.
+    `folder_id` is "" for the root folder. `stored` comes from `Change.stored`, and contains the action, the entry's
+    path and, for a move, its previous path. A move into or out of the folder only shows the path that's inside it. If
+    both paths are the same, the folder itself or one of its ancestors was moved, which changes nothing inside it.
     """
     action, way, *earlier = stored.removesuffix("/").split("//")
     path = _below(folder_id, way)
@@ -89,7 +98,7 @@ def seen_from(folder_id: str, stored: str) -> Seen | None:
 
 
 def was_within(outer_id: str, folder_id: str, stored: str) -> bool:
-    """Return whether the folder was `outer_id`, or below it, at the time of a stored change in the folder."""
+    """Return whether the folder was `outer_id`, or inside it, when the given change happened in the folder."""
     way = next((f"/{way}" for way in stored.split("//")[1:] if mark(folder_id) in f"/{way}"), "")
     return outer_id == folder_id or mark(outer_id) in way.partition(mark(folder_id))[0]
 

@@ -1,4 +1,4 @@
-"""Decide which files of an old disk an import leaves out, and what it calls the others."""
+"""Decide which files to skip when importing an old disk, and how to name the rest."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def is_leftover(name: str) -> bool:
 
 
 def drive_name(on_disk: bytes) -> str:
-    """Return the closest name that the drive accepts. Bytes that are not UTF-8 count as Windows' form of Latin-1."""
+    """Return the closest name that the drive accepts. Names that aren't UTF-8 are read as Windows-1252."""
     try:
         name = on_disk.decode()
     except UnicodeDecodeError:
@@ -32,7 +32,7 @@ def drive_name(on_disk: bytes) -> str:
     name = without_controls(name).replace("/", "_")
     if name in {"", ".", ".."}:
         return f"{name}_"
-    # A long name loses its middle, and so keeps its extension.
+    # Shorten a long name in the middle, so that it keeps its extension.
     start = name[:-ENDING_LETTERS][:NAME_BYTES]
     end = name[-ENDING_LETTERS:]
     while max(len(form.encode()) for form in (start + end, name_key(start + end))) > NAME_BYTES:

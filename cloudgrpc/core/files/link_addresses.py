@@ -1,11 +1,11 @@
-"""Say where the token stands in the address of a link."""
+"""Locate the token in a link's URL."""
 
 PATH = "/s/"
 
-# Browsers send no fragment, so no log, proxy or referrer gets the token of an invitation.
+# Browsers don't send the fragment, so an invitation token never reaches a log, proxy or referrer.
 JOIN_PATH = "/join#"
 
 
 def token_in(address: str) -> str:
-    """Return the token in an address of a link, also of a file below it. Return "" if it is no such address."""
+    """Return the token from the URL of a link or of a file under it, or "" for any other URL."""
     return address.strip().partition(JOIN_PATH if JOIN_PATH in address else PATH)[2].partition("/")[0].partition("?")[0]

@@ -1,26 +1,26 @@
-"""Decide whether a request continues a download that a link has counted, or is another one.
+"""Decide whether a request continues a download that a link has already counted, or starts a new one.
 
-The gateway knows what it has sent, not what has arrived. A lost connection may swallow megabytes, or all of a small
-file. So a download may send some bytes again, but only a bounded number.
+The gateway knows what it sent, but not what arrived. A dropped connection can lose megabytes, or the whole of a small
+file, so a download may resend a limited number of bytes.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-# All attempts of one download together may send its content this many times.
+# How many times the content may be sent across all attempts of one download.
 MAX_COPIES = 3
 
-# A browser may ask for the whole file, and then let a download manager ask again.
+# A browser may request the whole file, and then hand over to a download manager that requests it again.
 MAX_WHOLE_COPIES = 2
 
-# No interrupted download ends before this offset, because a single packet carries more.
+# An interrupted download never stops before this offset, because a single packet carries more than this.
 MIN_RESUMED_BYTES = 64
 
 
 @dataclass(frozen=True)
 class Portion:
-    """The bytes that a response will send, of content with `size_bytes`."""
+    """The byte range that a response will send, out of a total of `size_bytes`."""
 
     start: int
     length: int
@@ -31,13 +31,13 @@ class Portion:
         return self.start >= MIN_RESUMED_BYTES
 
 
-# The size of an archive is not known before it is sent. Each attempt counts as one of its copies.
+# An archive's size isn't known until it's been sent, so each attempt counts as one full copy.
 ARCHIVE = Portion(0, 1, 1)
 
 
 @dataclass(frozen=True)
 class Sent:
-    """How many downloads of one content were counted for a visitor, and the bytes sent for all of them."""
+    """A visitor's counted downloads of the same content, and the total bytes sent for them."""
 
     downloads: int
     sent_bytes: int
@@ -47,14 +47,15 @@ class Sent:
 
 
 def is_continued(sent: Sent, portion: Portion, *, may_restart: bool) -> bool:
-    """Return whether a request belongs to a download that the link has counted, so that it is not counted again.
+    """Return whether a request is part of a download that the link has already counted.
 
-    `sent` has the visitor's counted downloads and the bytes sent for them. `portion` is the range that is requested
-    now. `may_restart` means that the same browser asks within a day, and may therefore begin again at the first byte.
+    If so, it isn't counted again. `sent` contains the visitor's counted downloads and the bytes sent for them.
+    `portion` is the range being requested. `may_restart` means that the same browser is asking again within a day, so
+    it may start again from the first byte.
     """
     if portion.is_resumed or (may_restart and portion is ARCHIVE):
         return sent.has_left(portion.length, portion.size_bytes)
     if may_restart:
         return sent.has_left(portion.length, portion.size_bytes, MAX_WHOLE_COPIES)
-    # The download is being resumed only if it has not been sent in full.
+    # A download can only be resumed if it hasn't been sent in full.
     return portion.start > 0 and sent.has_left(MIN_RESUMED_BYTES, portion.size_bytes, 1)

@@ -1,4 +1,4 @@
-"""Protect the tokens and passwords of public links, so that the database alone opens none."""
+"""Protect public link tokens and passwords, so that the database alone isn't enough to open a link."""
 
 from __future__ import annotations
 
@@ -13,29 +13,29 @@ TOKEN_BYTES = 16
 
 
 class LinkKey:
-    """Seals tokens and signs cookies, with keys that are derived from the gateway's digest key."""
+    """Encrypts tokens and signs cookies, using keys derived from the gateway's digest key."""
 
     def __init__(self, digest_key: str) -> None:
         self._sealing = hmac.digest(digest_key.encode(), b"link tokens", "sha256")
         self._signing = hmac.digest(digest_key.encode(), b"link visitors", "sha256")
 
     def seal(self, fresh: bytes) -> str:
-        """Return the stored form of the token that consists of these random bytes."""
+        """Encrypt a token's random bytes for storage."""
         return aes_key_wrap(self._sealing, fresh).hex()
 
     def token(self, sealed: str) -> str:
-        """Return the token, or "" if it was sealed with another key."""
+        """Return the decrypted token, or "" if it was encrypted with a different key."""
         try:
             return base64.urlsafe_b64encode(aes_key_unwrap(self._sealing, bytes.fromhex(sealed))).decode().rstrip("=")
         except (InvalidUnwrap, ValueError):
             return ""
 
     def review_token(self, link_id: str, until_at: int) -> str:
-        """Return a token by which an operator opens a link. No other token has a dot."""
+        """Return a token that lets an admin open a link. No other kind of token contains a dot."""
         return f"{link_id}.{until_at}.{self.sign('review', link_id, str(until_at))}"
 
     def reviewed(self, token: str) -> tuple[str, int]:
-        """Return what `review_token` was given, or "" and 0 for any other token."""
+        """Return the link ID and expiry time from a `review_token`, or "" and 0 for any other token."""
         link_id, until_at, signature, *_ = f"{token}..".split(".")
         is_ours = hmac.compare_digest(signature.encode(), self.sign("review", link_id, until_at).encode())
         return (link_id, int(until_at)) if is_ours else ("", 0)
@@ -45,17 +45,20 @@ class LinkKey:
 
 
 def token_digest(token: str) -> str:
-    """Return what a link is looked up by. 128 random bits need no key, so links outlive a change of keys."""
+    """Return the digest used to look up a link.
+
+    The token has 128 random bits, so the hash doesn't need a key, and links keep working when keys change.
+    """
     return hashlib.sha256(token.encode(errors="replace")).hexdigest()
 
 
 def normalized(password: str) -> bytes:
-    # Spaces around the password are dropped, because the keyboards of phones add them.
+    # Strip surrounding spaces, because phone keyboards add them.
     return unicodedata.normalize("NFKC", password).strip().encode()
 
 
 def hash_password(password: str, salt: bytes) -> str:
-    """Return the stored form of a password. This takes 0.2 s and 16 MiB."""
+    """Hash a password for storage. This takes 0.2 s and 16 MiB."""
     typed = normalized(password)
     return f"scrypt:{salt.hex()}:{hashlib.scrypt(typed, salt=salt, n=1 << 14, r=8, p=5, dklen=32).hex()}"
 

@@ -1,4 +1,4 @@
-"""Decide what a public link allows, and how the files that its visitors send are named."""
+"""Decide what a public link allows, and how to name the files that visitors upload."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from cloudgrpc.errors import InvalidField, LinkTooLong
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-# This maps the access of an invitation link to the permission of the share that it gives.
+# Maps an invitation link's access level to the permission of the share that it creates.
 JOINS = {"join_read": "read", "join_write": "write"}
 
 ACCESS = {
@@ -30,7 +30,7 @@ SENDER_BYTES = 80
 
 @dataclass(frozen=True)
 class LinkTerms:
-    """What the owner chose. The fields are columns of the table `link`."""
+    """The link settings chosen by the owner. The fields are columns of the `link` table."""
 
     access: str
     label: str
@@ -58,10 +58,10 @@ class LinkTerms:
         return self.access in JOINS
 
     def check(self, *, is_folder: bool, is_album: bool = False) -> None:
-        """Check that the terms suit each other and the link's target. Raises: InvalidField.
+        """Check that the settings are compatible with each other and the link's target. Raises: InvalidField.
 
-        The time of expiry is left to `LinkPolicy.check_end`. An invitation link gives a signed-in visitor a share of
-        the folder, so the protections of a public download do not apply to it.
+        The expiry time is checked separately, by `LinkPolicy.check_end`. An invitation link shares the folder with a
+        signed-in visitor, so the protections for public downloads don't apply to it.
         """
         if self.access not in ACCESS:
             raise InvalidField(field="access", reason="must be read, upload, drop, join_read or join_write")
@@ -82,7 +82,7 @@ class LinkTerms:
 
 @dataclass(frozen=True)
 class LinkPolicy:
-    """What the operator chose. 0 days means no end."""
+    """The link policy set by the admin. 0 days means no expiry."""
 
     default_days: int
     max_days: int
@@ -93,7 +93,7 @@ class LinkPolicy:
         return LinkTerms("read", "", "", 0, self.upload_bytes, True, now + days * DAY_US if days else None)
 
     def check_end(self, until_at: int | None, now: int) -> None:
-        """Check an end that the owner chooses. Raises: InvalidField, LinkTooLong."""
+        """Validate the expiry time chosen by the owner. Raises: InvalidField, LinkTooLong."""
         if until_at is not None and until_at <= now:
             raise InvalidField(field="until", reason=faults.NotInFuture())
         if self.max_days and (until_at is None or until_at > now + self.max_days * DAY_US):
@@ -101,7 +101,7 @@ class LinkPolicy:
 
 
 def check_album_name(name: str) -> str:
-    """Return the name without spaces around it. Raises: InvalidField."""
+    """Validate an album name and return it without surrounding spaces. Raises: InvalidField."""
     name = name.strip()
     paths.check_name(archive_name(name), "name")
     return name
@@ -112,10 +112,10 @@ def archive_name(album_name: str) -> str:
 
 
 def dropped_name(sender: str, name: str) -> str:
-    """Return the name of a file that a visitor sends, such as "Jean - bill.pdf". Raises: InvalidField.
+    """Return the name for a file that a visitor uploads, such as "Jean - bill.pdf". Raises: InvalidField.
 
-    `sender` is the name that the visitor typed, and may be empty. `_plain` replaces a leading dot or dash, so that a
-    stranger's file cannot act as a hidden settings file or as a command's option after a download.
+    `sender` is the name that the visitor entered, and may be empty. `_plain` replaces a leading dot or dash, so that a
+    visitor's file can't act as a hidden settings file or a command-line option once it's downloaded.
     """
     paths.check_name(name, "name")
     sender_part = _fit_for_name(sender)
@@ -124,7 +124,8 @@ def dropped_name(sender: str, name: str) -> str:
     sender_part = _cut(_plain(sender_part), SENDER_BYTES)
     whole = unicodedata.normalize("NFC", f"{sender_part} - {name}")
 
-    # With the sender, the name may be too long. It is then cut before its ending, so that the file keeps its type.
+    # Adding the sender may make the name too long. If so, truncate it before the extension so that the file keeps its
+    # type.
     stem, dot, ending = unicodedata.normalize("NFC", name).rpartition(".")
     has_ending = bool(stem) and len(ending) <= paths.ENDING_LETTERS
     suffix = dot + ending if has_ending else ""
@@ -133,14 +134,14 @@ def dropped_name(sender: str, name: str) -> str:
 
 
 def _fit_for_name(text: str) -> str:
-    """Replace slashes and unprintable characters by spaces, and leave only single spaces between words."""
+    """Replace slashes and unprintable characters with spaces, and collapse whitespace."""
     letters = [letter if letter.isprintable() and letter != "/" else " " for letter in text]
     words = "".join(letters).split()
     return " ".join(words)
 
 
 def _plain(name: str) -> str:
-    """Replace a leading dot or dash. After a download, programs would obey such a file as settings or as an option."""
+    """Replace a leading dot or dash, so that programs don't treat the file as settings or as an option."""
     return f"_{name[1:]}" if name.startswith((".", "-")) else name
 
 

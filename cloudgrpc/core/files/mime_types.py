@@ -1,4 +1,4 @@
-"""Find the MIME type of a file. The table is our own, because that of the system differs from machine to machine."""
+"""Determine a file's MIME type. We use our own table, because the system's varies from machine to machine."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ _ENDINGS = {
     "font/woff": "woff",
     "font/woff2": "woff2",
 }
-# What browsers and systems report in place of the usual type.
+# Alternative types that browsers and operating systems report instead of the canonical one.
 _ALIASES = {
     "application/pdf": "application/x-pdf",
     "audio/aac": "audio/x-aac audio/vnd.dlna.adts",
@@ -119,17 +119,17 @@ _BY_ALIAS = {alias: mime_type for mime_type, aliases in _ALIASES.items() for ali
 
 
 def type_by_name(name: str) -> str:
-    """Return the type that the ending of a name stands for, or UNKNOWN_TYPE."""
+    """Return the MIME type for a name's file extension, or `UNKNOWN_TYPE`."""
     _, dot, ending = name.rpartition(".")
     return BY_ENDING.get(ending.lower(), UNKNOWN_TYPE) if dot else UNKNOWN_TYPE
 
 
 def type_to_store(name: str, reported: str) -> str:
-    """Return the type that a client reported, or the one of the name if the client knew none."""
+    """Return the type that the client reported, falling back to the file extension if it didn't know."""
     return type_by_name(name) if usual_type(reported) in {"", UNKNOWN_TYPE} else reported
 
 
 def usual_type(mime_type: str) -> str:
-    """Return a type in its usual spelling, in lower case and without parameters."""
+    """Return the canonical form of a MIME type, in lower case and without parameters."""
     bare = mime_type.partition(";")[0].strip().lower()
     return _BY_ALIAS.get(bare, bare)

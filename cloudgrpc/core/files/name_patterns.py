@@ -12,40 +12,41 @@ from cloudgrpc.text.collation import fold, key_parts
 
 WILD = frozenset("*?[")
 
-# This matches a set such as [abc], in the way in which fnmatch reads it.
+# Matches a character set such as [abc], the same way fnmatch parses it.
 _SET = re.compile(r"\[!?+\]?+[^\]]*\]")
 
-# The full-width forms of *, ? and [ are escaped, because folding would make wildcards of them.
+# Escapes the full-width forms of *, ? and [, because folding would turn them into wildcards.
 _WIDE = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})
 
 
 class NamePattern:
-    """What a search asks of a name. It ignores all that `collation.fold` does.
+    """A search pattern for names. It ignores the same differences as `collation.fold`.
 
-    A pattern with * ? or [abc] must match the whole name. Any other text only has to occur in the name.
+    A pattern containing *, ? or [abc] must match the whole name. Any other text is matched as a substring.
     """
 
     def __init__(self, pattern: str, field: str) -> None:
-        """Prepare a search pattern. `field` names it in errors. Raises: InvalidField.
+        """Prepare a search pattern. `field` is the field name to use in errors. Raises: InvalidField.
 
-        `fold` removes the differences of case and accents. `_wild` is the folded pattern for fnmatch, or "" if it has
-        no wildcards and only has to occur in the name.
+        `fold` removes differences in case and accents. `_wild` is the folded pattern for fnmatch, or "" if the pattern
+        has no wildcards and is matched as a substring.
         """
-        # Check the length before normalizing the text, which takes minutes for a megabyte of accents.
+        # Check the length first, because normalising a megabyte of accents takes minutes.
         if len(pattern.encode("utf-8", "surrogatepass")) > NAME_BYTES:
             raise InvalidField(field=field, reason=faults.NameTooLong(maximum=NAME_BYTES))
         self._text = fold(pattern)
         self._wild = "" if WILD.isdisjoint(pattern) else fold(pattern.translate(_WIDE))
-        # The sort key of each matching name contains these, so a database can leave out most other names.
+        # Substrings that appear in the sort key of every matching name, so the database can filter out most other
+        # names.
         self.key_parts = key_parts(_SET.sub("?", self._wild) or self._text)
 
     def matches(self, name: str) -> bool:
-        """Return whether a name matches, ignoring case and accents. A pattern without wildcards may occur anywhere."""
+        """Return whether a name matches, ignoring case and accents. Plain text is matched as a substring."""
         folded = fold(name)
         if not self._wild:
             return self._text in folded
-        # The literal comparison comes first, because brackets are usual in names, as in "Photos [2024]".
+        # Try a literal match first, because brackets are common in names, as in "Photos [2024]".
         if folded == self._text or fnmatchcase(folded, self._wild):
             return True
-        # The second comparison lets "c?ur" find "cœur".
+        # This second comparison lets "c?ur" match "cœur".
         return "?" in self._wild and fnmatchcase(loose_key(name.casefold()), self._wild)

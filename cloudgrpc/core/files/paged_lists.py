@@ -1,6 +1,6 @@
-"""Read a folder in pages without losing an entry.
+"""List a folder in pages without missing any entries.
 
-Pages follow the order of names. A rename between two of them can move an entry to the part that was already read.
+Pages are sorted by name, so a rename between two pages can move an entry into the part that has already been read.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ MAX_PASSES = 5
 
 
 class Passes:
-    """Decides whether to read a folder again, and remembers which entries were already delivered."""
+    """Decides whether to list a folder again, and tracks which entries have already been returned."""
 
     def __init__(self, name: str) -> None:
         self._name = name
@@ -19,13 +19,16 @@ class Passes:
         self._passes = 0
 
     def is_new(self, entry_id: str) -> bool:
-        """Return True only at the first call for an entry."""
+        """Return True only the first time an entry is seen."""
         is_new = entry_id not in self._seen
         self._seen.add(entry_id)
         return is_new
 
     def is_complete(self, first_renames: int, last_renames: int) -> bool:
-        """End a pass, given the folder's count of renames at its first and last page. Raises: FolderBusy."""
+        """Finish a pass and return whether the listing is complete. Raises: FolderBusy.
+
+        The arguments are the folder's rename count as of the first and last page.
+        """
         self._passes += 1
         if first_renames != last_renames and self._passes == MAX_PASSES:
             raise FolderBusy(name=self._name)

@@ -1,7 +1,7 @@
-"""Check file names and paths, compare names, and find names that are not taken.
+"""Validate file names and paths, compare names, and find unused names.
 
 Names are stored as given, but compared in Unicode's composed form (NFC). Operating systems encode letters such as "é"
-in two ways, and both must mean the same file.
+in two ways, and both must refer to the same file.
 """
 
 from __future__ import annotations
@@ -20,28 +20,28 @@ if TYPE_CHECKING:
 NAME_BYTES = 255
 PATH_BYTES = 8192
 
-# A longer part after the last dot is not a file extension.
+# The maximum length of a file extension. Anything longer after the last dot isn't treated as one.
 ENDING_LETTERS = 16
 
 TOO_LONG = faults.NameTooLong(maximum=NAME_BYTES)
-# Unicode's noncharacters. XML cannot carry two of them, and the desktop app none.
+# Unicode noncharacters. XML can't carry two of them, and the desktop app can't handle any.
 _NONCHARACTERS = "".join(f"{chr(plane << 16 | 0xFFFE)}{chr(plane << 16 | 0xFFFF)}" for plane in range(17))
-# The override makes `gpj.exe` look like `exe.jpg`.
+# The right-to-left override makes `gpj.exe` look like `exe.jpg`.
 _CONTROL = re.compile(f"[\x00-\x1f\x7f-\x9f\N{RIGHT-TO-LEFT OVERRIDE}\ufdd0-\ufdef{_NONCHARACTERS}]")
 
 
 def name_key(name: str) -> str:
-    """Return the form of a name in which it is compared with others."""
+    """Return the normalised form of a name, for comparing it with others."""
     return unicodedata.normalize("NFC", name)
 
 
 def loose_key(name: str) -> str:
-    """Return one form for names that differ only in the kind of spaces or in direction marks, to find typed names."""
+    """Return a key that ignores the kind of spaces and any direction marks, for matching typed names."""
     return name_key(as_seen(name))
 
 
 def check_name(name: str, field: str) -> str:
-    """Return the name if it is valid. `field` names the request's field in the error. Raises: InvalidField."""
+    """Return the name if it's valid. `field` is the request field to name in errors. Raises: InvalidField."""
     reason = _fault(name)
     if reason:
         raise InvalidField(field=field, reason=reason)
@@ -49,7 +49,7 @@ def check_name(name: str, field: str) -> str:
 
 
 def without_controls(name: str) -> str:
-    """Replace the characters that `check_name` refuses, but that an earlier release may have stored."""
+    """Replace the characters that `check_name` rejects but that an earlier release may have stored."""
     return _CONTROL.sub("_", name)
 
 
@@ -66,9 +66,9 @@ def split_path(path: str, field: str = "path") -> list[str]:
 
 
 def free_name(name: str, is_taken: Callable[[str], bool]) -> str:
-    """Add a number to a name, as in "a (2).jpg", so that the name is not taken.
+    """Add a number to a name, as in "a (2).jpg", to make it unique.
 
-    A binary search finds the number in few steps. It is usually the lowest free number, but not always.
+    A binary search finds the number in a few steps. It's usually the lowest unused number, but not always.
     """
     free = 2
     while is_taken(numbered(name, free)):
@@ -84,9 +84,9 @@ def free_name(name: str, is_taken: Callable[[str], bool]) -> str:
 
 
 def numbered(name: str, number: int) -> str:
-    """Return the name with a number before its extension, shortened if it would be too long.
+    """Insert a number before the file extension, shortening the name if it would be too long.
 
-    For example, "a.jpg" becomes "a (2).jpg". A name that begins with its only dot has no extension.
+    For example, "a.jpg" becomes "a (2).jpg". A name whose only dot is at the start has no extension.
     """
     stem, dot, ending = name.rpartition(".")
     if not stem or len(ending) > ENDING_LETTERS:
@@ -100,15 +100,15 @@ def numbered(name: str, number: int) -> str:
 
 
 def _fault(name: str) -> faults.FieldFault | None:
-    """Return why a name cannot be that of a file or folder, or None if it can."""
+    """Return the reason why a file or folder name is invalid, or None if it's valid."""
     if name in {"", ".", ".."}:
         return faults.NameUnusable(rule=f"must not be {name or 'empty'}")
     if "/" in name:
         return faults.NameWithSlash()
-    # Check the length before normalizing the name, which takes minutes for a megabyte of accents.
+    # Check the length first, because normalising a megabyte of accents takes minutes.
     if len(name) > NAME_BYTES:
         return TOO_LONG
-    # "Cs" are surrogates, which stand for bytes that were not valid UTF-8.
+    # "Cs" is the category for surrogates, which represent bytes that weren't valid UTF-8.
     if not name.isprintable() and "Cs" in map(unicodedata.category, name):
         return faults.NameUnusable(rule="isn't valid UTF-8")
     if _CONTROL.search(name):

@@ -1,11 +1,11 @@
-"""Decide which versions of a file are kept.
+"""Decide which versions of a file to keep.
 
-The newest few versions count in the quota. Beyond them, the last version of each of some days and weeks is kept as an
-extra version, so that a burst of saves does not erase yesterday. Extra versions do not count in the quota, and are
-deleted when their drive needs the storage.
+The newest few versions count towards the quota. Beyond those, the last version from each of several days and weeks is
+kept as an extra version, so that a burst of saves doesn't wipe out yesterday's work. Extra versions don't count towards
+the quota, and are deleted when their drive needs the space.
 
-The rule never asks for the present time, and orders versions by their numbers. A wrong clock can therefore cost one day
-or week for each jump, but cannot make the history expire.
+The rules never read the current time, and order versions by number. Each jump of a wrong clock can therefore cost one
+day or week, but can't make the whole history expire.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# These are the last days, in UTC, on which the file was saved.
+# The number of daily versions to keep. Only days (in UTC) on which the file was saved count.
 KEPT_DAYS = 7
 
 KEPT_WEEKS = 4
 DAY_US = 86_400_000_000
 
-# This is the first Monday of 1970.
+# The first Monday of 1970.
 MONDAY_US = 4 * DAY_US
 
 
@@ -37,11 +37,11 @@ class StoredVersion:
 
 
 def beyond_limit(newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()) -> list[StoredVersion]:
-    """Return the versions that count in the quota and must stop doing so, because there are more than `keep`.
+    """Return the versions that must stop counting towards the quota because there are more than `keep`.
 
-    Two kinds of versions are protected. One is the newest version by the owner, because people with write access could
-    otherwise remove the owner's work by adding many versions. The other is the version that was the newest just before
-    each of the moments in `holds`, so that a rewind can return to it.
+    Two kinds of version are protected. The first is the owner's newest version, because anyone who can edit could
+    otherwise remove the owner's work by adding many versions. The second is the version that was current just before
+    each timestamp in `holds`, so that a rewind can return to it.
     """
     counted = [version for version in newest_first if not version.is_extra]
     newest_by_owner = next((version for version in counted if version.is_by_owner), None)
@@ -58,11 +58,11 @@ def _newest_before(newest_first: Sequence[StoredVersion], moment: int) -> Stored
 def thin(
     newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()
 ) -> tuple[list[StoredVersion], list[StoredVersion]]:
-    """Return the versions that become extra versions, and those to delete.
+    """Return the versions that become extra versions, and the versions to delete.
 
-    The newest `keep` versions stay and count in the quota. So do the owner's newest version, and those that were
-    current at the moments in `holds`. Of all others, only the last of each recent day and week stays, as an extra
-    version. With `keep` 1 there are no extra ones.
+    The newest `keep` versions are kept and count towards the quota. So do the owner's newest version and the versions
+    that were current at the timestamps in `holds`. Of the rest, only the last from each recent day and week is kept, as
+    an extra version. If `keep` is 1, there are no extra versions.
     """
     history = set()
     if keep > 1:
@@ -83,9 +83,10 @@ def _last_of_each(newest_first: Sequence[StoredVersion], period_us: int, count: 
 
 
 def first_since(made: Sequence[tuple[int, int]], moment: int) -> int:
-    """Return the lowest number from which all versions were the newest at some time since a moment.
+    """Return the lowest version number from which every version has been current since `moment`.
 
-    `made`: the number and time of each version. At a gap in the numbers, a deleted one may have been the newest.
+    A version qualifies if it was current at any point in that time. `made` contains each version's number and creation
+    time. If there's a gap in the numbers, a deleted version may have been the current one.
     """
     numbers = {number for number, _ in made}
     last = max((number for number, created_at in made if created_at <= moment), default=0)

@@ -1,4 +1,4 @@
-"""Describe a rewind to its owner, by comparing the drive with the result of the planner's simulation."""
+"""Build a rewind preview for the owner, by comparing the drive with the result of the planner's simulation."""
 
 from __future__ import annotations
 
@@ -28,22 +28,22 @@ class Amount:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One line of a preview. The amount of a folder includes the contents that go with it."""
+    """One line of a preview. A folder's amount includes the contents that move with it."""
 
     action: Action
     entry_id: str
     path: str
     is_folder: bool
     amount: Amount
-    # The present path of an entry that moves.
+    # The current path of an entry that will be moved.
     source: str = ""
 
 
 def changes_of(simulation: Simulation, unchanged: Mapping[str, Amount]) -> list[Change]:
-    """Return the lines of a rewind's preview, sorted by path, each with the number and size of its files.
+    """Return the lines of a rewind preview, sorted by path, each with its file count and total size.
 
-    An entry that only goes along with a folder is counted in that folder's line. The simulation has only the files that
-    have changed, so `unchanged` supplies the amount of the others in each folder.
+    An entry that just moves along with a folder is counted in that folder's line. The simulation only contains files
+    that have changed, so `unchanged` provides the totals for the other files in each folder.
     """
     amounts = defaultdict[tuple[Action, str], Amount](Amount)
     for entry_id in simulation.after.states.keys() | simulation.left_out.keys():
@@ -73,11 +73,11 @@ def affected_states(simulation: Simulation) -> list[tuple[object, ...]]:
 
 
 def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, str]]:
-    """Yield what happens to an entry, each with the entry that the preview names for it: itself, or a folder above.
+    """Yield each effect on an entry, with the ID that the preview lists it under: its own or an ancestor's.
 
-    `before` and `after` are the drive without and with the rewind. `left_out` says why an entry misses its earlier
-    state: it no longer exists ("lost"), a link or share would show it for the first time ("withheld"), or it is a new
-    photo ("kept"). A live entry is one outside the trash.
+    `before` and `after` are the drive before and after the rewind. `left_out` explains why an entry doesn't return to
+    its earlier state: it no longer exists ("lost"), a link or share would expose it for the first time ("withheld"), or
+    it's a new photo ("kept"). An entry is live if it isn't in the trash.
     """
     before = simulation.before
     after = simulation.after
@@ -89,7 +89,7 @@ def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, st
 
     was_live = before.is_live(entry_id)
     is_live = after.is_live(entry_id)
-    # A new photo in a trashed folder is kept, too, if that folder returns.
+    # A new photo in a trashed folder is also kept if that folder is restored.
     if reason == "kept" and (was_live or is_live):
         yield "kept", entry_id
     if is_live and after.states[entry_id].version_id != before.states[entry_id].version_id:
@@ -108,10 +108,10 @@ def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, st
 
 
 def _change(simulation: Simulation, action: Action, entry_id: str, amount: Amount) -> Change:
-    """Return a line of the preview, with the path at which the owner would look for the entry.
+    """Return a preview line, using the path where the owner would look for the entry.
 
-    That is its earlier path if it cannot come back, its present path if it goes to the trash, and otherwise its path
-    after the rewind.
+    This is its earlier path if it can't be restored, its current path if it's going to the trash, and otherwise its
+    path after the rewind.
     """
     if action in {"lost", "withheld"}:
         tree = simulation.target

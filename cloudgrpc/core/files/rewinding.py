@@ -1,15 +1,16 @@
-"""Plan the steps that put a folder back to an earlier moment.
+"""Plan the steps that rewind a folder to an earlier point in time.
 
-The planner gives each entry a goal, and then simulates the rewind on a copy of the tree until no step is possible
-(a fixed-point iteration). The preview compares that copy with the drive, so it shows exactly what the steps do.
+The planner gives each entry a goal, and then simulates the rewind on a copy of the tree until no more steps are
+possible (a fixed-point iteration). The preview compares that copy with the drive, so it shows exactly what the steps
+will do.
 
-Three rules hold after every single step, so they also hold while a rewind is interrupted:
+Three invariants hold after every step, so they hold even if a rewind is interrupted:
 
-- No link or share shows a name or a content that it has never shown before.
-- Photos and videos that were added since the moment stay, because the phone may no longer have them.
-- What others have added or changed since the rewind began stays.
+- No link or share exposes a name or content that it has never shown before.
+- Photos and videos added since the restore point are kept, because the phone may no longer have them.
+- Anything that others have added or changed since the rewind started is kept.
 
-The owner can lift the first two with `Options`.
+The owner can override the first two with `Options`.
 """
 
 from __future__ import annotations
@@ -29,15 +30,15 @@ if TYPE_CHECKING:
 
 REWIND_DAYS = 30
 
-# Why an entry does not become what it was: it cannot, it would be shown to others, or it is a new photo.
+# Why an entry doesn't return to its earlier state: it can't, it would be exposed to others, or it's a new photo.
 Reason = Literal["lost", "withheld", "kept"]
 
 
 @dataclass(frozen=True)
 class Options:
-    # Also bring back what a link or share would then show for the first time.
+    # Whether to also restore entries that a link or share would then expose for the first time.
     reveals: bool = False
-    # Also move the photos and videos that were added since to the trash.
+    # Whether to also trash photos and videos added since the restore point.
     trashes_photos: bool = False
 
 
@@ -47,10 +48,11 @@ CAUTIOUS = Options()
 @dataclass(frozen=True)
 class Request:
     folder_id: str
-    # The changes at this moment and later are undone.
+    # The restore point. Changes made at or after this time are undone.
     target_at: int
     began_at: int
-    # The target is the beginning of the rewind before. All changes of that one are undone, in whichever folder.
+    # Whether the restore point is the start of the previous rewind. If so, all of that rewind's changes are undone,
+    # whichever folder they're in.
     is_undo: bool
     options: Options
 
@@ -59,24 +61,25 @@ class Request:
 class Facts:
     """What the planner needs to know besides the timeline."""
 
-    # For each entry with a link or share, the moment since which the newest of them has opened it.
+    # For each entry with a link or share, the time since which its newest link or share has given access to it.
     audiences: Mapping[str, int]
     new_photo_ids: Set[str]
-    # The entries whose steps have failed, and are not tried again.
+    # Entries whose steps have failed and won't be retried.
     failed_ids: Set[str]
-    # Returns the ID of the entry that has a name in a folder now. The timeline lacks the unchanged files.
+    # Returns the ID of the entry that currently has a given name in a folder. Needed because the timeline doesn't
+    # include unchanged files.
     child_id: Callable[[str, str], str | None]
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One change of one entry, which is made in one transaction. A file can get a place and a version at once."""
+    """A change to one entry, made in one transaction. It can both move a file and change its version."""
 
     entry_id: str
     goes_to_trash: bool = False
-    # The folder and the name that the entry gets, if they change.
+    # The entry's new folder and name, if they change.
     place: tuple[str, str] | None = None
-    # The version that becomes the newest, if that changes.
+    # The version to make current, if that changes.
     version_id: str | None = None
 
 
@@ -85,31 +88,31 @@ class Simulation:
     steps: list[Step]
     before: Tree
     after: Tree
-    # The drive at the target moment.
+    # The drive at the restore point.
     target: Tree
     left_out: dict[str, Reason]
-    # A link or share gets a file or folder back.
+    # Whether a file or folder is restored to a link or share.
     reaches_others: bool
 
 
 class _Stage(IntEnum):
-    """Each stage allows one more makeshift, once the stages before it can do no more."""
+    """Each stage allows one more fallback, once the earlier stages can't make any more progress."""
 
     EXACT = auto()
-    # A taken name gets a number. The entry gets the name itself if a later step frees it.
+    # Add a number to a name that's taken. The entry gets its original name if a later step frees it.
     NUMBER_NAMES = auto()
-    # A new folder that has to stay loses its other new contents one by one.
+    # If a new folder has to be kept, trash its other new contents one by one.
     EMPTY_FOLDERS = auto()
     REVEAL = auto()
 
 
 class Planner:
     def __init__(self, timeline: Timeline, request: Request, facts: Facts) -> None:
-        """Prepare the trees of a simulation, and choose the entries to rewind.
+        """Prepare the trees for a simulation, and choose which entries to rewind.
 
-        `_before` is the drive now, `_target` is the drive at the target moment, and `_tree` is the copy that the steps
-        change. Spared entries stay as they are, because others have changed them since the rewind began, or because
-        their steps have failed.
+        `_before` is the drive as it is now, `_target` is the drive at the restore point, and `_tree` is the copy that
+        the steps modify. Spared entries are left alone, either because others have changed them since the rewind
+        started or because their steps have failed.
         """
         self._timeline = timeline
         self._request = request
@@ -117,7 +120,7 @@ class Planner:
         self._before = Tree(timeline.root_id, timeline.present.values())
         self._tree = Tree(timeline.root_id, timeline.present.values())
 
-        # The folder itself and the folders above it keep their names and places.
+        # The folder itself and its ancestors aren't renamed or moved.
         self._pinned_ids = set(self._before.way(request.folder_id))
         self._target = timeline.at(request.target_at)
         for entry_id in self._pinned_ids:
@@ -134,15 +137,16 @@ class Planner:
         self._reaches_others = False
 
     def simulate(self) -> Simulation:
-        """Return the steps of the rewind, and the tree that results. Nothing is changed in the drive.
+        """Return the rewind's steps and the resulting tree, without changing the drive.
 
-        Each stage allows one more makeshift: numbering a taken name, emptying a new folder that has to stay, and with
-        the option `reveals`, showing through a link or share what it has never shown.
+        Each stage allows one more fallback: numbering a name that's taken, emptying a new folder that has to be kept
+        and, with the `reveals` option, letting a link or share expose something it has never shown.
         """
         for entry_id in self._rewound_ids:
             self._set_goal(entry_id)
 
-        # One pass is enough here. A chain of renamed files would need one for each file, and numbers end it sooner.
+        # One pass is enough here. A chain of renamed files would need one pass per file, and numbering the names
+        # resolves it sooner.
         self._take_possible_steps(_Stage.EXACT)
         stages = [_Stage.NUMBER_NAMES, _Stage.EMPTY_FOLDERS]
         if self._request.options.reveals:
@@ -154,7 +158,7 @@ class Planner:
         self._note_missed_goals()
         return Simulation(self._steps, self._before, self._tree, self._target, self._left_out, self._reaches_others)
 
-    # Which entries are rewound
+    # Choosing the entries to rewind
 
     def _changed_by_others(self) -> set[str]:
         began_at = self._request.began_at
@@ -165,9 +169,9 @@ class Planner:
         return found
 
     def _find_rewound(self) -> set[str]:
-        """Return what was in the folder at the target moment, and whatever was inside that when the rewind began.
+        """Return the folder's entries at the restore point, plus their contents when the rewind started.
 
-        The rewind's own steps change neither, so an interrupted rewind continues with the same entries.
+        The rewind's own steps don't affect either set, so an interrupted rewind resumes with the same entries.
         """
         request = self._request
         all_ids = self._target.states.keys() - self._pinned_ids
@@ -181,13 +185,14 @@ class Planner:
         beginning = self._timeline.at(request.began_at)
         return {entry_id for entry_id in all_ids if not top_ids.isdisjoint(beginning.way(entry_id))}
 
-    # What becomes of them
+    # Setting goals
 
     def _set_goal(self, entry_id: str) -> None:
-        """Decide what becomes of an entry: it returns to its earlier state, goes to the trash, or is left out.
+        """Decide whether an entry returns to its earlier state, goes to the trash or is left out.
 
-        An entry that was not in the drive at the target moment is unwanted, unless it is a new photo. One that was
-        permanently deleted since is lost. If only its earlier content is lost, it still gets its earlier place.
+        An entry that wasn't in the drive at the restore point is unwanted, unless it's a new photo. An entry that has
+        since been permanently deleted is lost. If only its earlier content is lost, it's still moved back to its
+        earlier location.
         """
         present = self._before.states.get(entry_id)
         if not self._was_live(entry_id):
@@ -207,7 +212,7 @@ class Planner:
         self._goals[entry_id] = goal
 
     def _folder_for(self, former: State, present: State) -> str:
-        """Return the entry's former folder. If that is gone, return its present one, or else the rewound folder."""
+        """Return the entry's previous folder, falling back to its current folder, then to the rewound folder."""
         if former.parent_id and self._will_live(former.parent_id):
             return former.parent_id
         if present.parent_id and self._will_live(present.parent_id):
@@ -217,7 +222,7 @@ class Planner:
         return self._request.folder_id
 
     def _was_live(self, entry_id: str) -> bool:
-        # A purged folder leaves no trace of where it was, so its contents get the benefit of the doubt.
+        # There's no record of where a purged folder was, so give its contents the benefit of the doubt.
         return self._target.is_live(entry_id) or self._target.is_purged(entry_id)
 
     def _will_live(self, folder_id: str) -> bool:
@@ -230,7 +235,7 @@ class Planner:
     def _note_missed_goals(self) -> None:
         far_ids = {entry_id for entry_id, goal in self._goals.items() if not self._is_near(goal)}
 
-        # An entry can also miss its goal because a withheld one stays in the trash or in its way.
+        # An entry can also miss its goal because a withheld entry stays in the trash or blocks it.
         for entry_id in far_ids | self._withheld_ids:
             self._left_out[entry_id] = "withheld" if self._withheld_ids else "lost"
 
@@ -239,18 +244,18 @@ class Planner:
         return state.place == goal.place and state.version_id == goal.version_id
 
     def _is_near(self, goal: State) -> bool:
-        """Return whether the entry has reached its goal, except perhaps for a number in its name."""
+        """Return whether the entry has reached its goal, ignoring any number added to its name."""
         state = self._tree.states[goal.entry_id]
         has_name = state.name == goal.name or _is_numbered(state.name, goal.name)
         return has_name and state.parent_id == goal.parent_id and state.version_id == goal.version_id
 
-    # The simulation
+    # Running the simulation
 
     def _take_possible_steps(self, stage: _Stage) -> bool:
-        """Try each missing step once, folders before their contents. Return whether any was possible."""
+        """Try each remaining step once, folders before their contents. Return whether any succeeded."""
         count = len(self._steps)
 
-        # The trash comes first, because it frees names.
+        # Trash entries first, because that frees up names.
         for entry_id in _top_down(self._tree, self._unwanted_ids):
             if self._may_trash(entry_id, stage):
                 self._steps.append(Step(entry_id, goes_to_trash=True))
@@ -270,11 +275,11 @@ class Planner:
         return self._unwanted_ids.issuperset(self._tree.below(entry_id))
 
     def _approach(self, goal: State, stage: _Stage) -> None:
-        """Give an entry its goal, if that is possible now.
+        """Move an entry to its goal state, if that's currently possible.
 
-        Its folder must be outside the trash, and not inside the entry itself. From the stage NUMBER_NAMES on, a taken
-        name gets a number. `top_ids` are the entries with a link or share on the way to the goal. If these would show a
-        name or content for the first time, the entry is withheld, except in the stage REVEAL.
+        The destination folder must not be in the trash or inside the entry itself. From the NUMBER_NAMES stage onwards,
+        a name that's taken gets a number. `top_ids` contains the entries on the goal's path that have a link or share.
+        If these would expose a name or content for the first time, the entry is withheld, except in the REVEAL stage.
         """
         folder_id = goal.parent_id or ""
         if not self._tree.is_live(folder_id) or goal.entry_id in self._tree.way(folder_id):
@@ -305,27 +310,27 @@ class Planner:
             self._tree.put(state)
 
     def _is_taken(self, goal: State, name: str) -> bool:
-        """Return whether another entry has this name in the folder of a goal.
+        """Return whether another entry has this name in the goal's folder.
 
-        The simulated tree lacks the files that have not changed, so the database is asked for those.
+        The simulated tree doesn't include unchanged files, so those are looked up in the database.
         """
         folder_id = goal.parent_id or ""
         if holder_id := self._tree.child_id(folder_id, name):
             return holder_id != goal.entry_id
 
-        # An unchanged file cannot have a name that this entry had at the target moment.
+        # An unchanged file can't have the name that this entry had at the restore point.
         if (folder_id, name) == self._target.states[goal.entry_id].place:
             return False
         holder_id = self._facts.child_id(folder_id, name)
         return holder_id is not None and holder_id not in self._tree.states
 
-    # What links and shares show
+    # Checking what links and shares expose
 
     def _check_audiences(self, goal: State, top_ids: set[str]) -> list[State] | None:
-        """Return None if an entry at its goal would show anything new, by itself or by its contents.
+        """Return None if the entry or its contents would expose anything new at its goal.
 
-        Otherwise return the files of a deleted folder that need their earlier content before the folder comes back.
-        `top_ids` are the entries with a link or share that lead to the goal.
+        Otherwise, return the files in a deleted folder that must be reverted to their earlier content before the folder
+        is restored. `top_ids` contains the entries on the goal's path that have a link or share.
         """
         if not self._facts.audiences:
             return []
@@ -337,7 +342,7 @@ class Planner:
         reverted_first = []
         for inner_id in self._tree.below(goal.entry_id):
             if is_deleted:
-                # The links and shares within a deleted folder work again, too.
+                # Links and shares inside a deleted folder start working again too.
                 new_top_ids = top_ids | self._published(self._tree.way(inner_id)[len(present_way) :])
             else:
                 new_top_ids = top_ids.difference(present_way)
@@ -360,7 +365,7 @@ class Planner:
 
 
 def _top_down(tree: Tree, entry_ids: Iterable[str]) -> list[str]:
-    """Sort entries by their depth. Names and IDs decide the rest, so that a plan is always the same."""
+    """Sort entries by depth, breaking ties by name and ID so that plans are deterministic."""
     return sorted(entry_ids, key=lambda entry_id: (len(tree.way(entry_id)), tree.states[entry_id].name, entry_id))
 
 

@@ -1,9 +1,9 @@
-"""Decide which steps of a program belong to one save of a file.
+"""Decide which of a program's operations are part of a single file save.
 
-Editors rarely overwrite a document. They write a temporary file, move the document aside or delete it, and rename the
-temporary file into its place (an atomic save). Over WebDAV these steps arrive as unrelated requests, and the document
-would lose its ID, versions, links and shares. The heuristics here recognise the steps by their names and their timing.
-`meta.files.saves` carries the decisions out.
+Editors rarely overwrite a document. They write a temporary file, rename or delete the document, and then rename the
+temporary file to take its place (an atomic save). Over WebDAV these steps arrive as unrelated requests, so the document
+would lose its ID, versions, links and shares. The heuristics here recognise the steps by their file names and timing.
+`meta.files.saves` acts on the decisions.
 """
 
 from __future__ import annotations
@@ -19,22 +19,22 @@ from cloudgrpc.core.files.temporary_names import is_temporary, locked_name
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# A program writes to a name within this time after it has vacated the name. Mounts wait up to 10 s before they upload.
+# The maximum time between a program vacating a name and writing to it. Mounts wait up to 10 s before uploading.
 STEP_US = 30_000_000
 
-# A whole save, with all its steps, takes at most this long.
+# The maximum duration of a save, including all its steps.
 MOMENT_US = 120_000_000
 
-# A save waits at most this long for the end of its upload, or for the content of an empty placeholder file.
+# How long a save waits for its upload to finish, or for an empty placeholder file to get its content.
 MAX_WAIT_US = DAY_US
 
-# A file that is older than this was not made for the present save.
+# The maximum age of a file that could have been created for the current save.
 FRESH_US = 3_600_000_000
 
 
 @dataclass(frozen=True)
 class Left:
-    """The old file, which was renamed or deleted, and so has left its name. `name` is the name that it has now.
+    """The old file, which vacated its name by being renamed or deleted. `name` is its current name.
 
     `is_retry` means that the program deleted the file because an upload to it had failed.
     """
@@ -46,27 +46,28 @@ class Left:
 
 @dataclass(frozen=True)
 class Carrier:
-    """The new file, which carries the content to the document's name. `name` is the name that it had before."""
+    """The new file, which carries the content to the document's name. `name` is its previous name."""
 
     name: str
     written_at: int
 
 
 class Leftover(Enum):
-    """Whether a temporary file is only a leftover of a save, so that deleting it may bypass the trash."""
+    """Whether a temporary file is just left over from a save, and so can be deleted without going to the trash."""
 
     NO = auto()
     YES = auto()
-    # The file is an editor's lock file. It is a leftover if the document that it locks lies in the same folder.
+    # An editor's lock file, which is a leftover if the document that it locks is in the same folder.
     IF_DOCUMENT_IS_BESIDE = auto()
-    # The file is a leftover if a document in the same folder has a version with the same content.
+    # A leftover if a document in the same folder has a version with the same content.
     IF_COPY = auto()
 
 
 def is_plain_version(sizes: Sequence[int]) -> bool:
-    """Return whether a new version is certainly an ordinary one. `sizes` are those of the two newest versions.
+    """Return whether a new version is definitely an ordinary one, given the two newest versions' sizes.
 
-    It needs a closer look if it is the file's first version, follows an empty one, or may repeat the previous content.
+    A version needs further checks if it's the file's first, follows an empty version, or may duplicate the previous
+    content.
     """
     if len(sizes) != 2:
         return False
@@ -75,23 +76,24 @@ def is_plain_version(sizes: Sequence[int]) -> bool:
 
 
 def is_truncation(size_bytes: int, age_us: int, *, is_own_work: bool) -> bool:
-    """Return whether the person has just emptied or created a file, as programs do before they write it."""
+    """Return whether the user has just emptied or created a file, as programs do before writing to it."""
     return size_bytes == 0 and is_own_work and abs(age_us) < MOMENT_US
 
 
 def may_carry_content(name: str, new_name: str, age_us: int) -> bool:
-    """Return whether a file that is being renamed may have been made only to bring its content to the new name."""
+    """Return whether a file being renamed may have been created just to carry content to the new name."""
     is_fresh = abs(age_us) < FRESH_US
     is_set_aside = is_temporary(new_name) and not is_temporary(name)
     return is_fresh and not is_set_aside
 
 
 def is_one_save(name: str, left: Left, carrier: Carrier | None) -> bool:
-    """Return whether a new file at a name is the next content of the file that has just left that name.
+    """Return whether a new file is the next version of the file that just vacated its name.
 
-    A person who deletes or renames a file and then uses its name again means another file, which must not inherit links
-    and shares. So only the steps of programs count: the old file was set aside as a backup, or deleted after a failed
-    upload, or deleted while its replacement lay ready. `carrier` is None unless the new file was moved to the name.
+    When a person deletes or renames a file and then reuses its name, they mean a different file, which must not inherit
+    links and shares. So only patterns that programs use count: the old file was set aside as a backup, deleted after a
+    failed upload, or deleted when its replacement was already waiting. `carrier` is None unless the new file was moved
+    to the name.
     """
     if carrier and not _is_named_by_program(carrier, name):
         return False
@@ -100,37 +102,37 @@ def is_one_save(name: str, left: Left, carrier: Carrier | None) -> bool:
         return True
     if carrier is None or left.trashed_at is None:
         return False
-    # The replacement lay ready if it was written before the old file was deleted.
+    # The replacement was already waiting if it was written before the old file was deleted.
     return carrier.written_at <= left.trashed_at
 
 
 def _is_named_by_program(carrier: Carrier, document_name: str) -> bool:
-    """Return whether the new file had a temporary name, or one made from the document's, such as ".notes.txt.x7Qa"."""
+    """Return whether the new file's name was temporary or based on the document's, like ".notes.txt.x7Qa"."""
     return is_temporary(carrier.name) or carrier.name.lstrip(".").startswith(document_name)
 
 
 def moment_before(end_at: int, now: int, span_us: int = STEP_US) -> tuple[int, int]:
-    """Return the earliest and the latest time at which a name may have been vacated for a step at `end_at`."""
+    """Return the earliest and latest times at which a name may have been vacated for a step at `end_at`."""
     earliest_at = max(end_at - span_us, now - MAX_WAIT_US)
-    # A time that lies further in the future was recorded by a wrong clock.
+    # Any time further in the future must have come from a wrong clock.
     latest_at = now + span_us
     return earliest_at, latest_at
 
 
 def inherits_mode(mode: int | None, link_target: str, earlier_link_target: str) -> bool:
-    """Return whether a new version takes the mode of the one before, so that a private file stays private."""
+    """Return whether a new version inherits the previous one's mode, so that a private file stays private."""
     involves_symlink = bool(link_target or earlier_link_target)
     return mode is None and not involves_symlink
 
 
 def leftover(name: str, size_bytes: int, age_us: int, *, is_bare: bool) -> Leftover:
-    """Judge a file that the same access key created under a temporary name.
+    """Decide whether a file that the same access key created under a temporary name is a leftover.
 
-    `is_bare` means that the file has no older version, no share and no link.
+    `is_bare` means that the file has no previous versions, shares or links.
     """
     if locked_name(name, size_bytes):
         return Leftover.IF_DOCUMENT_IS_BESIDE
-    # A file that is old, shared, or was saved several times may be somebody's work despite its name.
+    # Despite its name, a file that's old, shared or has been saved several times may be someone's work.
     if abs(age_us) >= FRESH_US or not is_bare:
         return Leftover.NO
     if size_bytes == 0:

@@ -1,4 +1,4 @@
-"""Decide how to make one folder, the target, equal to another, the source. Both are given as lists of their items."""
+"""Plan the steps that make a target folder match a source folder. Each folder is given as a list of items."""
 
 from __future__ import annotations
 
@@ -18,46 +18,46 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    # A symbolic link that stays within the synced folder also counts as a file.
+    # A regular file, or a symbolic link that points inside the synced folder.
     FILE = "file"
     FOLDER = "folder"
-    # Such an item, for example a link that leads out of the folder, is neither transferred nor replaced.
+    # An item that is never transferred or replaced, such as a link that points outside the folder.
     OTHER = "other"
-    # This is treated like OTHER, but is not reported, because the user asked for it.
+    # Like OTHER, but not reported, because the user asked to exclude it.
     EXCLUDED = "excluded"
 
 
 class Action(StrEnum):
-    # Delete an item of the target, because the source has another kind of item with that name.
+    # Delete a target item because the source has a different kind of item with the same name.
     CLEAR = "clear"
     # Create a folder.
     MAKE = "make"
-    # Copy a file within the target, which has its content under another name.
+    # Copy a file within the target, which already has the content under another name.
     COPY = "copy"
     # Move a file within the target, instead of deleting it and transferring its content again.
     MOVE = "move"
     # Transfer a file.
     SEND = "send"
-    # Set the time and the mode of a file whose content is equal.
+    # Set the modification time and mode of a file whose content already matches.
     UPDATE = "update"
-    # Delete an item of the target that the source does not have.
+    # Delete a target item that doesn't exist in the source.
     DELETE = "delete"
-    # Do nothing, because the target has another kind of item there, such as a folder instead of a file.
+    # Do nothing, because the target has a different kind of item at this path, such as a folder instead of a file.
     CLASH = "clash"
-    # Do nothing, because the source's item cannot be transferred.
+    # Do nothing, because the source item can't be transferred.
     LEAVE = "leave"
 
 
 @dataclass(frozen=True)
 class Item:
-    """A file, folder or other item of the source or the target."""
+    """A file, folder or other item in the source or the target."""
 
-    # This is the path below the synced folder. It is empty for that folder itself.
+    # The path relative to the synced folder. Empty for the synced folder itself.
     names: tuple[str, ...]
     kind: Kind
     size: int = 0
     attributes: Attributes = NO_ATTRIBUTES
-    # The checksum is known only in the drive.
+    # Only known for items on the server.
     checksum: str = ""
 
     @cached_property
@@ -68,22 +68,22 @@ class Item:
 @dataclass(frozen=True)
 class Step:
     action: Action
-    # For CLEAR, DELETE and CLASH this is an item of the target, and otherwise one of the source.
+    # The target item for CLEAR, DELETE and CLASH, and the source item for all other actions.
     item: Item
-    # For COPY and MOVE, this is the file of the target that has the content.
+    # For COPY and MOVE: the target file that already has the content.
     origin: Item | None = None
-    # For LEAVE, this says why the local disk cannot hold the item, which is then one of the drive.
+    # For LEAVE of an item on the server: why the local disk can't store it.
     reason: str = ""
 
 
 @dataclass
 class Comparison:
-    """The steps that make the target equal to the source, in order, and the number of items that need no step."""
+    """The ordered steps that make the target match the source, and counts of the items that need no step."""
 
     steps: list[Step] = field(default_factory=list)
-    # This many files are equal on both sides.
+    # The number of files that are identical on both sides.
     same: int = 0
-    # This many files and folders exist only in the target, and stay there.
+    # The number of files and folders that exist only in the target and are kept.
     extra: int = 0
 
     @property
@@ -96,9 +96,10 @@ def key_of(names: Iterable[str]) -> Key:
 
 
 def doubtful(source: Iterable[Item], target: Iterable[Item]) -> Iterator[Item]:
-    """Yield the files of the source that may equal those of the target, so that their digests must be compared.
+    """Yield the source files that may be identical in the target, so their digests need comparing.
 
-    These are the files with the same size on both sides. Equal times prove nothing, because files can swap names.
+    These are the files that have the same size on both sides. Matching modification times prove nothing, because files
+    can swap names.
     """
     there = {item.key: item for item in target}
     for item in source:
@@ -108,11 +109,11 @@ def doubtful(source: Iterable[Item], target: Iterable[Item]) -> Iterator[Item]:
 
 
 def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key], *, is_deleting: bool) -> Comparison:
-    """Return the steps that make the target equal to the source.
+    """Return the steps that make the target match the source.
 
-    In both lists a folder must come before its contents. `differing` has the keys of those files from `doubtful` whose
-    contents differ. `is_deleting` allows steps that delete items of the target. One step deletes a folder with its
-    contents. A folder that contains an item of the kinds OTHER or EXCLUDED is never deleted.
+    In both lists, a folder must come before its contents. `differing` contains the keys of the files from `doubtful`
+    whose contents turned out to differ. `is_deleting` allows steps that delete target items. A single step deletes a
+    folder and its contents. A folder that contains an OTHER or EXCLUDED item is never deleted.
     """
     wanted = {item.key: item for item in source}
     there = {item.key: item for item in target}
@@ -138,10 +139,10 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
 
 
 def sparing_links(drive: Iterable[Item], local: Iterable[Item]) -> list[Item]:
-    """Return the local items, with those symbolic links marked as OTHER that a sync from the drive must leave alone.
+    """Return the local items, marking as OTHER the symbolic links that a download sync must not touch.
 
-    A folder without a mode was uploaded by a program that skips links. So if the drive lacks a link in such a folder,
-    that does not mean that somebody has deleted it.
+    A folder without a mode was uploaded by a program that skips links. If a link is missing from such a folder on the
+    server, that doesn't mean someone deleted it.
     """
     in_drive = {item.key: item.attributes for item in drive}
 
@@ -165,7 +166,7 @@ def sparing_links(drive: Iterable[Item], local: Iterable[Item]) -> list[Item]:
 
 
 def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
-    """Return the new files of the source whose content the target may have under another name."""
+    """Return the new source files whose content may already exist in the target under another name."""
     there = {item.key: item for item in target}
     sizes = {item.size for item in there.values() if _has_bytes(item)}
     return [item for item in source if item.key not in there and _has_bytes(item) and item.size in sizes]
@@ -174,12 +175,12 @@ def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
 def reusing(
     steps: list[Step], target: Iterable[Item], checksums: Mapping[Key, str], *, min_copy_bytes: int, may_move: bool
 ) -> list[Step]:
-    """Replace transfers by moves and copies of files that the target already has (rename detection).
+    """Replace transfers with moves and copies of files that the target already has (rename detection).
 
-    `checksums` has the digests of the files that `maybe_renamed` returned. Only a file that the steps would delete is
-    moved. A file below `min_copy_bytes` is transferred rather than copied.
+    `checksums` contains the digests of the files returned by `maybe_renamed`. A file is only moved if the steps would
+    otherwise delete it. Files smaller than `min_copy_bytes` are transferred rather than copied.
     """
-    # CLEAR runs before all other steps, so what it deletes can be neither moved nor copied.
+    # CLEAR runs before all other steps, so the items it deletes can't be moved or copied.
     cleared = _keys_with(Action.CLEAR, steps)
     reusable = [item for item in target if _has_bytes(item) and item.checksum and not is_within(item.key, cleared)]
     reusable_by_checksum = {item.checksum: item for item in reusable}
@@ -202,7 +203,7 @@ def reusing(
         elif same_content and item.size >= min_copy_bytes:
             result.append(Step(Action.COPY, item, same_content))
         elif item.key not in moved_away:
-            # Every other step stays, except the deletion of a file that now moves away.
+            # Keep all other steps, except the deletion of a file that is now being moved.
             result.append(step)
     return in_order(result)
 
@@ -212,13 +213,14 @@ def _keys_with(action: Action, steps: Iterable[Step]) -> set[Key]:
 
 
 def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dict[Key, Item]:
-    """Return, for the key of each new file, an old file with the same content that can be moved to its place.
+    """Map the key of each new file to an old file with the same content that can be moved into its place.
 
-    `new` are files that the target lacks, and `checksums` has their digests. `old` are files of the target that would
-    be deleted, and each is used only once. Equal names pair first, so that each file keeps its own history.
+    `new` lists files that are missing from the target, and `checksums` contains their digests. `old` lists target files
+    that would be deleted; each is used only once. Files with the same name are paired first, so that each file keeps
+    its own history.
     """
     pairs: dict[Key, Item] = {}
-    # The first pass compares the last name of the path. The second compares no name at all.
+    # The first pass requires the same file name. The second pass ignores names.
     for name in (slice(-1, None), slice(0)):
         taken = {item.key for item in pairs.values()}
         free: dict[tuple[str, Key], list[Item]] = defaultdict(list)
@@ -247,11 +249,11 @@ def _has_bytes(item: Item) -> bool:
 
 
 def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: bool, found: Comparison) -> bool:
-    """Add the steps for one item of the source. Return False if the item and its contents cannot be transferred.
+    """Add the steps for one source item. Return False if the item and its contents can't be transferred.
 
-    `other` is the target's item with the same path, if there is one. `is_differing` means that their digests differ,
-    and `is_deletable` that the sync may delete `other`. The steps and the count of equal files go into `found`.
-    `attributes.over` tells whether the source's time or mode would change those of the target.
+    `other` is the target item at the same path, if any. `is_differing` means that their digests differ, and
+    `is_deletable` means that the sync may delete `other`. The steps and the count of identical files are added to the
+    comparison. `attributes.over` is used to check whether the source's time or mode would change the target's.
     """
     if item.kind is Kind.EXCLUDED:
         return False
@@ -277,9 +279,9 @@ def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: boo
 
 
 def _is_below(key: Key, decided: set[Key]) -> bool:
-    """Return whether `key` is inside a folder of `decided`.
+    """Return whether `key` is inside one of the folders in `decided`.
 
-    If so, add `key` to `decided`. Its own contents, which come later, are then found by looking only at their parent.
+    If it is, also add `key` to `decided`, so that its own contents, which come later, only need their parent checked.
     """
     if key and key[:-1] in decided:
         decided.add(key)

@@ -1,19 +1,19 @@
-"""Recognize the names that programs give to the files beside a document. A name is a hint, and proves nothing."""
+"""Recognise the names of temporary files that programs create next to a document. A name is only a hint, not proof."""
 
 from __future__ import annotations
 
 import re
 
-# These are the names of the empty files with which vim tests a folder.
+# The names of the empty files that vim creates to test a folder.
 VIM_PROBES = range(4913, 10_000, 123)
 
-# A lock file is small, because it only names a user, a machine and a time.
+# Lock files are small: they only contain a user, a machine and a time.
 MAX_LOCK_BYTES = 1024
 
-# These are the lock files of LibreOffice, Microsoft Office, Emacs and KeePass.
+# Lock files of LibreOffice, Microsoft Office, Emacs and KeePass.
 _LOCK = re.compile(r"\.~lock\.(.+)#|~\$(.+)|\.#(.+)|(.+\.kdbx)\.lock")
 
-# These are the swap files of vim.
+# Vim swap files.
 _SWAP = re.compile(r"\.(.+)\.sw[a-px]")
 
 _BACKUP = re.compile(r"(.+?)(?:~|\.bak|\.old|\.orig|___jb_old___)")
@@ -35,18 +35,21 @@ _TEMPORARY = re.compile(
 
 
 def is_temporary(name: str) -> bool:
-    """Return whether programs use such a name for a file that they need while they edit or save another."""
+    """Return whether the name looks like a file that a program uses while editing or saving another file."""
     patterns = (_TEMPORARY, _BACKUP, _LOCK, _SWAP)
     return any(one.fullmatch(name) for one in patterns) or (name.isdecimal() and int(name) in VIM_PROBES)
 
 
 def locked_name(name: str, size_bytes: int) -> str:
-    """Return the end of the document's name for a lock or swap file, or else "". Office cuts off its beginning."""
+    """Return the document name contained in a lock or swap file's name, or "" for any other file.
+
+    The result may be only the end of the document's name, because Office cuts off the beginning.
+    """
     found = _SWAP.fullmatch(name) or (size_bytes <= MAX_LOCK_BYTES and _LOCK.fullmatch(name))
     return found[found.lastindex or 0] if found else ""
 
 
 def backed_up_name(name: str) -> str:
-    """Return the document's name for a backup, or else ""."""
+    """Return the document name contained in a backup file's name, or "" for any other file."""
     found = _BACKUP.fullmatch(name)
     return found[1] if found else ""

@@ -1,7 +1,8 @@
-"""Reconstruct a drive at an earlier moment, from its present entries and the log of their former states.
+"""Reconstruct a drive at an earlier point in time from its current entries and its undo log.
 
-The log is an undo log: each row says what an entry was like until a change. To keep large drives cheap, a timeline has
-all folders, but only the files that have changed. Every other file has stayed in its folder, and shares its fate.
+Each row of the undo log records an entry's state before a change. To stay cheap on large drives, a timeline contains
+all folders but only the files that have changed. Every other file has stayed in its folder, so whatever happened to the
+folder applies to it too.
 """
 
 from __future__ import annotations
@@ -19,19 +20,19 @@ if TYPE_CHECKING:
 
 FOREVER = sys.maxsize
 
-# The `version_id` of a former state whose content was permanently deleted.
+# The `version_id` of a previous state whose content was permanently deleted.
 DELETED_VERSION = ""
 
 
 @dataclass(slots=True)
 class State:
-    """The place and content of a file or folder."""
+    """The parent, name and content of a file or folder."""
 
     entry_id: str
-    # The root folder has no parent. Neither has an entry that is in the trash by itself, or is not yet created.
+    # None for the root folder, for a top-level entry in the trash, and for an entry that hasn't been created yet.
     parent_id: str | None
     name: str
-    # A folder has no version.
+    # None for a folder.
     version_id: str | None
     size_bytes: int
     created_at: int
@@ -47,14 +48,14 @@ class State:
 
 @dataclass(slots=True)
 class Former(State):
-    """A state that a change has ended."""
+    """A previous state of an entry, which ended when the entry was changed."""
 
     ended_at: int
     is_by_rewind: bool
 
 
 class Tree:
-    """A drive at one moment, with its trash. `put` changes it."""
+    """A drive and its trash at one point in time. Use `put` to modify it."""
 
     def __init__(self, root_id: str, states: Iterable[State]) -> None:
         self.root_id = root_id
@@ -63,7 +64,10 @@ class Tree:
 
     @cached_property
     def _children(self) -> dict[str | None, dict[str, None]]:
-        """Return the IDs in each folder. Most trees are only read upwards, and never need this or the next index."""
+        """Return the IDs of each folder's children.
+
+        Most trees are only traversed upwards, so they never need this index or `_by_name`.
+        """
         children = defaultdict[str | None, dict[str, None]](dict)
         for state in self.states.values():
             children[state.parent_id][state.entry_id] = None
@@ -74,9 +78,9 @@ class Tree:
         return {(state.parent_id, name_key(state.name)): state.entry_id for state in self.states.values()}
 
     def put(self, state: State) -> None:
-        """Replace the state of an entry, and keep the indexes and the cached ways up to date.
+        """Replace an entry's state, and keep the indexes and cached ID paths up to date.
 
-        Moving a folder changes the ways of all its contents, so all cached ways are dropped.
+        Moving a folder changes the paths of everything in it, so the whole path cache is cleared.
         """
         old = self.states[state.entry_id]
         if state.place != old.place:
@@ -92,9 +96,12 @@ class Tree:
         self.states[state.entry_id] = state
 
     def way(self, entry_id: str) -> tuple[str, ...]:
-        """Return the IDs from the topmost entry down to this one. The first may be unknown, if it was purged."""
+        """Return the IDs from the entry's topmost ancestor down to the entry itself.
+
+        The first ID may be unknown to the tree if that entry was purged.
+        """
         if entry_id not in self._ways:
-            # This first value ends a cycle of former states, which a wrong clock could make.
+            # This placeholder stops the recursion if previous states form a cycle, which a wrong clock could cause.
             self._ways[entry_id] = (entry_id,)
             state = self.states.get(entry_id)
             if state and state.parent_id:
@@ -105,11 +112,11 @@ class Tree:
         return "".join(f"/{self.states[one].name}" for one in self.way(entry_id)[1:])
 
     def is_live(self, entry_id: str) -> bool:
-        """Return whether the entry is in the drive, and neither in the trash nor permanently deleted."""
+        """Return whether the entry is in the drive, rather than in the trash or permanently deleted."""
         return self.way(entry_id)[0] == self.root_id
 
     def is_purged(self, entry_id: str) -> bool:
-        """Return whether the entry or a folder above it was permanently deleted, which leaves no state."""
+        """Return whether the entry or one of its ancestors was permanently deleted, and so has no state."""
         return self.way(entry_id)[0] not in self.states
 
     def child_id(self, folder_id: str, name: str) -> str | None:
@@ -125,7 +132,10 @@ class Tree:
 
 
 class Timeline:
-    """A drive from the moment `start_at` until now. `former` has the states that ended since, the earliest first."""
+    """A drive's history from `start_at` until now.
+
+    `former` contains the states that have ended since then, oldest first.
+    """
 
     def __init__(self, root_id: str, start_at: int, present: Iterable[State], former: Iterable[Former]) -> None:
         self.root_id = root_id
@@ -142,10 +152,10 @@ class Timeline:
             self.former.setdefault(state.entry_id, []).append(state)
 
     def at(self, moment: int) -> Tree:
-        """Return the drive before the changes of this moment and later.
+        """Return the drive as it was before the changes made at or after the given time.
 
-        Each entry gets the first of its former states that ended at or after the moment. An entry that was created
-        later stays in the tree, but without a parent, so that it counts as not in the drive.
+        Each entry gets the first of its previous states that ended at or after that time. An entry that was created
+        later stays in the tree but has no parent, so it doesn't count as part of the drive.
         """
         states = dict(self.present)
         for entry_id, its_states in self.former.items():
@@ -157,11 +167,11 @@ class Timeline:
         return Tree(self.root_id, states.values())
 
     def has_shown(self, state: State, top_id: str, since_at: int) -> bool:
-        """Return whether people who could open `top_id` since a moment have had both this name and this content.
+        """Return whether people with access to `top_id` since `since_at` could see this name and this content.
 
-        `top_id` is an entry with a link or share. The entry of `state` must have lain in it, or have been it, outside
-        the trash: once with this name and once with this version, though not necessarily at the same time. A rewind
-        uses this, so that it reveals nothing new.
+        `top_id` is an entry with a link or share. The entry that `state` describes must have been inside `top_id`, or
+        be `top_id` itself, while not in the trash: once with this name and once with this version, though not
+        necessarily at the same time. A rewind uses this to avoid revealing anything new.
         """
         since_at = max(since_at, self._start_at)
         shown = [
@@ -174,9 +184,9 @@ class Timeline:
         return has_name and has_content
 
     def _periods(self, entry_id: str, start_at: int, end_at: int) -> Iterator[tuple[State, int, int]]:
-        """Yield the states that an entry had between two moments, each with its own part of that time.
+        """Yield the states that an entry had between two timestamps, each with the part of the range it covers.
 
-        Each state begins just after the one before it has ended, and the present one never ends.
+        Each state starts just after the previous one ends, and the current state never ends.
         """
         ends: list[tuple[State, int]] = [(state, state.ended_at) for state in self.former.get(entry_id, ())]
         if entry_id in self.present:
@@ -188,7 +198,7 @@ class Timeline:
             start_at = max(start_at, ended_at + 1)
 
     def _live_ways(self, way: tuple[str, ...], top: State, start_at: int, end_at: int) -> Iterator[tuple[str, ...]]:
-        """Extend a way upwards from its topmost state, and yield each way to the root that it had in a period."""
+        """Extend an ID path upwards from `top`, and yield each path to the root that existed during the period."""
         if top.parent_id == self.root_id:
             yield way
         elif top.parent_id and top.parent_id not in way:

@@ -1,8 +1,8 @@
-"""Write a zip archive from front to back, so that programs can also read it that way (APPNOTE 6.3).
+"""Write a zip archive sequentially, in a form that programs can also read sequentially (APPNOTE 6.3).
 
-Java's ZipInputStream, which Android's apps use, sets two rules that Python's zipfile does not keep. Only a deflated
-entry may have its checksum after its content, so such content goes into deflate's uncompressed blocks. And the lengths
-after it have 64 bits exactly if they need them.
+Java's ZipInputStream, which Android apps use, has two requirements that Python's zipfile doesn't meet. First, only a
+deflated entry may have its checksum after its content, so such content is wrapped in uncompressed deflate blocks.
+Second, the lengths after the content must be 64-bit if, and only if, they need to be.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# These numbers name the system that made an entry.
+# Codes for the operating system that created an entry.
 UNIX = 3
 WINDOWS = 0
 
-# The format's usual date can hold only the years 1980 to 2107.
+# The format's standard (DOS) date only covers the years 1980 to 2107.
 FIRST_S = 315_532_800
 LAST_S = 4_354_819_198
 
-# The range exceeds 32 bits, because the usual date tells readers whether the number has a sign.
+# The range is wider than 32 bits because readers can tell from the DOS date whether the number is signed.
 UTC_RANGE_S = range(-(1 << 31), 1 << 32)
 
 BLOCK_BYTES = 0xFFFF
 
-# Each of these values also tells readers to look into the field of zip64.
+# These values also act as markers that tell readers to look in the zip64 field.
 _MAX_16 = 0xFFFF
 _MAX_32 = 0xFFFF_FFFF
 _STORED = 0
@@ -39,16 +39,16 @@ _IS_UTF8 = 0x800
 _VERSION = 20
 _VERSION_64 = 45
 
-# The fields are the version, flags, method, date, CRC, both lengths, and the lengths of the name and the extra fields.
+# Fields: version, flags, method, date, CRC, stored size, original size, name length and extra field length.
 _FACTS = struct.Struct("<HHHIIIIHH")
 
-# The fields are the length of the comment, the disk, the internal and external attributes, and the offset.
+# Fields: comment length, disk number, internal attributes, external attributes and offset.
 _PLACE = struct.Struct("<HHHII")
 
-# The fields say whether the block is the last, and give its length and the complement of that length.
+# Fields: last-block flag, block length and the complement of that length.
 _BLOCK = struct.Struct("<BHH")
 
-# The fields are the type, the length, which dates follow, and the seconds since 1970.
+# Fields: type, length, flags for the timestamps that follow, and seconds since 1970.
 _UTC = struct.Struct("<HHBI")
 
 _END_64 = struct.Struct("<4sQHHIIQQQQ")
@@ -58,12 +58,12 @@ _END = struct.Struct("<4sHHHHIIH")
 
 @dataclass(frozen=True)
 class ZipEntry:
-    # The path of a folder ends with a slash.
+    # A folder's path ends with a slash.
     path: str
-    # The time counts from 1970.
+    # Seconds since 1970.
     modified_s: int
     system: int
-    # The attributes have the form in which the entry's system writes them.
+    # File attributes, in the format used by `system`.
     attributes: int
 
 
@@ -82,44 +82,45 @@ class _Record:
 
 
 class ZipWriter:
-    """Each method returns the next bytes of the archive.
+    """A streaming zip writer. Each method returns the next bytes of the archive.
 
-    `utc_offset_s`: of the zone for the usual dates. Windows takes these as local time, and ignores those in UTC.
+    `utc_offset_s` is the offset of the time zone used for DOS dates. Windows treats these dates as local time, and
+    ignores the UTC timestamps.
     """
 
     def __init__(self, utc_offset_s: int) -> None:
         self._utc_offset_s = utc_offset_s
         self._offset = 0
         self._count = 0
-        # This much of the file that is being streamed has been added.
+        # The number of bytes added so far for the file being streamed.
         self._streamed_bytes = 0
-        # This is the length of the central directory, which is the list of contents at the archive's end.
+        # The length of the central directory, which is the table of contents at the end of the archive.
         self._directory_bytes = 0
-        # The list of contents waits compressed, because each entry repeats its folder's path of up to 4 KiB.
+        # The central directory is compressed in memory, because each entry repeats its folder's path of up to 4 KiB.
         self._packer = zlib.compressobj(memLevel=4)
         self._directory: list[bytes] = []
         self._streamed: _Record
 
     def add_entry(self, entry: ZipEntry, content: bytes) -> bytes:
-        """Add a folder or a short file."""
+        """Add a folder or a small file."""
         record = _Record(entry, self._offset, len(content), len(content), is_streamed=False, crc=zlib.crc32(content))
         self._list(record)
         return self._joined(self._header(record), content)
 
     def begin(self, entry: ZipEntry, size_bytes: int) -> bytes:
-        """Begin a file. `add` must get exactly this many bytes before `end`."""
+        """Start streaming a file. Pass exactly `size_bytes` bytes to `add` before calling `end`."""
         stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK.size
-        # Padding avoids this one length, because readers disagree whether it needs zip64.
+        # Readers disagree on whether this exact length needs zip64, so add padding to avoid it.
         padding = _block(0) if stored_bytes == _MAX_32 else b""
         self._streamed = _Record(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
         self._streamed_bytes = 0
         return self._joined(self._header(self._streamed), padding)
 
     def add(self, piece: memoryview) -> bytes:
-        """Return the next piece of the begun file, framed as uncompressed blocks of deflate.
+        """Return the next piece of the current file, framed as uncompressed deflate blocks.
 
-        Blocks have BLOCK_BYTES whatever the size of the pieces is, because `begin` has already calculated the stored
-        length from that.
+        The block size is BLOCK_BYTES regardless of the size of the pieces, because `begin` has already used it to
+        calculate the stored length.
         """
         self._streamed.crc = zlib.crc32(piece, self._streamed.crc)
         parts: list[bytes | memoryview] = []
@@ -139,10 +140,10 @@ class ZipWriter:
         return self._joined(_block(0, is_last=True), b"PK\x07\x08", lengths)
 
     def finish(self, piece_bytes: int) -> Iterator[bytes]:
-        """Yield the central directory and the end records, with which the archive ends.
+        """Yield the central directory and the end records, which complete the archive.
 
-        The directory was kept compressed to save memory, and is unpacked here in pieces of up to `piece_bytes`. The end
-        records of zip64 are added only if a count or an offset does not fit into the classic one.
+        The directory was kept compressed to save memory, and is decompressed here in pieces of up to `piece_bytes`. The
+        zip64 end records are only added if a count or an offset doesn't fit in the classic end record.
         """
         unpacker = zlib.decompressobj()
         self._directory.append(self._packer.flush())
@@ -154,7 +155,7 @@ class ZipWriter:
         length = self._directory_bytes
         start = self._offset
         if count >= _MAX_16 or max(length, start) >= _MAX_32:
-            # The record states its own length, without the 12 bytes of its signature and of that field.
+            # The record's length field excludes the 12 bytes of the signature and of the field itself.
             rest = _END_64.size - 12
             yield _END_64.pack(b"PK\x06\x06", rest, _VERSION_64, _VERSION_64, 0, 0, count, count, length, start)
             yield _END_64_LOCATOR.pack(b"PK\x06\x07", 0, start + length, 1)
@@ -173,13 +174,13 @@ class ZipWriter:
         return b"PK\x03\x04" + b"".join(self._described(record, length, length, []))
 
     def _list(self, record: _Record) -> None:
-        """Add a finished entry to the central directory, which waits compressed in memory until `finish` writes it.
+        """Add a finished entry to the central directory, which is kept compressed until `finish` writes it.
 
-        `wide` holds the values for the 64-bit field of zip64. Their 32-bit fields then hold _MAX_32 as a marker.
+        Values that go in the 64-bit zip64 field have _MAX_32 as a marker in their 32-bit fields.
         """
         lengths = (record.stored_bytes, record.size_bytes)
         wide = []
-        # The lengths are written together with the offset, because unzip misreads a lone offset after certain lengths.
+        # Always write the lengths along with the offset, because unzip misreads a lone offset after certain lengths.
         if record.is_long or record.offset >= _MAX_32:
             lengths = (_MAX_32, _MAX_32)
             wide = [record.size_bytes, record.stored_bytes, record.offset]
@@ -192,11 +193,11 @@ class ZipWriter:
         self._count += 1
 
     def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:
-        """Return what an entry's local header and its line in the central directory have in common.
+        """Return the parts that an entry's local header and its central directory record have in common.
 
-        These are the fixed fields, and the name with the extra fields. `wide` has the 64-bit values for the extra field
-        of zip64 (type 1), or is empty. The extra field 0x5455 holds the time in UTC, because the usual date has no
-        zone.
+        The first part is the fixed fields, and the second is the name followed by the extra fields. `wide` contains the
+        64-bit values for the zip64 extra field (type 1), or is empty. Extra field 0x5455 stores the time in UTC,
+        because the DOS date has no time zone.
         """
         name = record.entry.path.encode()
         seconds = record.entry.modified_s

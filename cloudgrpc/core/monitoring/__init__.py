@@ -1,1 +1,1 @@
-"""The cluster's health, warnings for operators, and estimates of remaining time."""
+"""Cluster health, admin warnings and estimates of remaining time."""

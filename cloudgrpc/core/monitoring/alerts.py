@@ -1,7 +1,8 @@
-"""Decide when the operator gets a message, and write it.
+"""Decide when to send the admin an alert message, and compose it.
 
-A problem is reported once it has lasted for a delay, and as over once it has been gone for as long. One message holds
-all that is due. So a reboot sends nothing, and a line that comes and goes sends one message.
+A problem is reported once it has lasted for a delay, and reported as resolved once it has been gone for the same delay.
+Everything that is due is combined into one message. So a reboot sends nothing, and a flapping connection sends a single
+message.
 """
 
 from __future__ import annotations
@@ -31,29 +32,33 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.monitoring.concerns import Concern
 
-# Two messages are at least this many delays apart.
+# The minimum time between two messages, as a multiple of the alert delay.
 PAUSE_DELAYS = 5
 
 REPORT_US = 7 * DAY_US
 SUBJECT_LETTERS = 120
 
-# One part of a message lists this many alerts.
+# The maximum number of alerts listed in each section of a message.
 MAX_LINES = 20
 
-# After a long time off, a time server gets this long to confirm the clock, because the router may start later.
+# How long a time server gets to confirm the clock after a long downtime, because the router may start later.
 CONFIRMING_US = 30 * MINUTE_US
 
-# The summary of a message names this many further problems.
+# The maximum number of additional problems named in a message's summary.
 SUMMARY_ALERTS = 3
 
 GONE = frozenset({NodeOffline.code, NodeUnreachable.code})
 
-# These warnings follow from a node that is gone, so they cause no further message.
+# Warnings that result from a node being down, so they don't trigger another message.
 CONSEQUENCES = frozenset({CopiesMissing.code, NoWrites.code})
 
 
 class Alert(Struct, frozen=True):
-    """A problem. `gone_at`: since when it is no longer seen, or 0. `latest_at`: that of `News`, otherwise 0."""
+    """A problem that is being tracked.
+
+    `gone_at` is when the problem disappeared, or 0 while it persists. `latest_at` comes from a `News` warning, and is 0
+    for other warnings.
+    """
 
     message: str
     advice: str
@@ -61,7 +66,7 @@ class Alert(Struct, frozen=True):
     is_told: bool = False
     gone_at: int = 0
     latest_at: int = 0
-    # These two describe the warning as `Entry.coded` does. `message` and `advice` are its English.
+    # `code` and `facts` describe the warning as `Entry.coded` does. `message` and `advice` are its English text.
     code: str = ""
     facts: str = ""
 
@@ -74,7 +79,10 @@ class Alert(Struct, frozen=True):
 
 
 class AlertState(Struct, frozen=True):
-    """`alerts`: by kind and node. `told_at`: of the last message. `reported_at`: of the last weekly report."""
+    """The alerts, keyed by kind and node, and when messages were last sent.
+
+    `told_at` is the time of the last alert message, and `reported_at` is the time of the last weekly report.
+    """
 
     alerts: dict[str, Alert] = {}
     told_at: int = 0
@@ -85,14 +93,16 @@ class AlertState(Struct, frozen=True):
 class Message:
     subject: str
     text: str
-    # This is the short form for the bell.
+    # The short form for in-app notifications.
     summary: str = ""
-    # The message can be written again from this, in another language.
+    # The data needed to render the message again in another language.
     content: Changes | Report | None = None
 
 
 class Changes(Struct, frozen=True):
-    """What one message reports. `has_news` means that a new problem is its cause, and not an end or a reminder."""
+    """The content of an alert message. `has_news` means that a new problem triggered it, not a resolution or
+    reminder.
+    """
 
     lasting: list[Alert]
     over: list[Alert]
@@ -130,7 +140,7 @@ class Changes(Struct, frozen=True):
 
 @dataclass(frozen=True)
 class Report:
-    """What the weekly report says. Each of its `figures` is a line that `Locale.say` can translate."""
+    """The content of the weekly report. Each item in `figures` is a line that `Locale.say` can translate."""
 
     figures: list[str]
     problems: list[Alert]
@@ -142,20 +152,21 @@ class Report:
 
 
 def observe(state: AlertState, concerns: Collection[Concern], now: int, resumed_at: int = 0) -> AlertState:
-    """Return the state after a check that found these warnings. Nothing is sent here.
+    """Return the updated state after a check has found these warnings. This doesn't send anything.
 
-    `is_told` means that the operator has been sent the alert. Such an alert stays when its warning disappears, with
-    `gone_at` set, so that its end can be reported. An unreported one is simply dropped. GONE are the warnings that a
-    node is offline or unreachable, and CONSEQUENCES are those that follow from that. Times from a clock that was ahead
-    become the present. The alerts keep the order of the warnings, and their delays begin again at `resumed_at`, when
-    the drive was last switched on.
+    `is_told` means that the alert has been sent to the admin. When its warning disappears, such an alert is kept with
+    `gone_at` set, so that it can be reported as resolved. An unsent alert is simply dropped. `GONE` contains the
+    warnings that a node is offline or unreachable, and `CONSEQUENCES` contains the warnings that result from that.
+
+    Timestamps from a clock that was ahead are clamped to `now`. Alerts keep the order of the warnings, and their delays
+    restart at `resumed_at`, when the server was last switched on.
     """
     alerts = {
         key: replace(alert, gone_at=min(max(alert.gone_at or now, resumed_at), now))
         for key, alert in state.alerts.items()
         if alert.is_told and not alert.latest_at
     }
-    # While the database fails, no heartbeat can be recorded, so new warnings about nodes would be false.
+    # Heartbeats can't be recorded while the database is failing, so new warnings about nodes would be false.
     is_deaf = any(isinstance(concern, DatabaseFails) for concern in concerns)
     for concern in concerns:
         key = f"{concern.kind} {concern.node_id}"
@@ -172,14 +183,14 @@ def observe(state: AlertState, concerns: Collection[Concern], now: int, resumed_
         alerts[key] = replace(
             _reworded(known, concern), began_at=began_at, is_told=is_told, gone_at=0, latest_at=latest_at
         )
-        # The node's other problems are dropped. They are not over, but nobody can see them now.
+        # Drop the node's other problems. They aren't resolved, but they can't be observed while the node is down.
         if concern.kind in GONE:
             alerts = {one: alert for one, alert in alerts.items() if one == key or one.split(" ")[1] != concern.node_id}
     return AlertState(alerts, min(state.told_at, now), min(state.reported_at or now, now))
 
 
 def _reworded(alert: Alert, concern: Concern) -> Alert:
-    """Give an alert the words of a warning. Facts that change without changing the words must not cause a write."""
+    """Update an alert's text from a warning. Facts that don't affect the text must not cause a write."""
     advice = concern.fill(concern.extra_hint)
     if (alert.code, alert.message, alert.advice) == (concern.code, concern.message, advice):
         return alert
@@ -187,11 +198,11 @@ def _reworded(alert: Alert, concern: Concern) -> Alert:
 
 
 def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState] | None:
-    """Return the message to send now, and the state after it was sent. Return None if nothing is due.
+    """Return the message to send now and the state after sending it, or None if nothing is due.
 
-    A message is due when a new problem has lasted for `delay_us`, when a reported one has been gone for as long, or as
-    a daily reminder. `is_told` marks the alerts that were reported, and `told_at` is the time of the last message. The
-    returned state drops the problems that are over. The caller saves it only after the message was sent.
+    A message is due when a new problem has lasted for `delay_us`, when a reported problem has been gone for that long,
+    or as a daily reminder. `is_told` marks the alerts that were reported, and `told_at` is the time of the last
+    message. The returned state omits resolved problems. The caller saves it only after the message has been sent.
     """
     if now - state.told_at < PAUSE_DELAYS * delay_us:
         return None
@@ -212,7 +223,7 @@ def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState
 
 
 def _summary(lasting: list[Alert], over: list[Alert], locale: Locale) -> str:
-    """Return the gravest problem with its advice, and then the headlines of a few others, the new ones first."""
+    """Return the most severe problem with its advice, followed by a few other headlines, new ones first."""
     gravest = [f"{alert.message} {alert.advice}".rstrip() for alert in lasting[:1]]
     ended = [locale.tr("Resolved: {problem}", problem=f"{_first_sentence(alert.message)}.") for alert in over]
     others = sorted(lasting[1:], key=lambda alert: alert.is_told)
@@ -226,10 +237,10 @@ def _first_sentence(text: str) -> str:
 
 
 def _has_new_problem(state: AlertState, now: int, delay_us: int) -> bool:
-    """Return whether an unreported problem has lasted for the delay, and deserves a message of its own.
+    """Return whether an unreported problem has lasted for the delay and deserves its own message.
 
-    `is_told` marks the alerts that were already reported. Once the operator knows that a node is gone, the warnings
-    that follow from it, such as missing copies, cause no further message.
+    `is_told` marks the alerts that were already reported. Once the admin knows that a node is down, the resulting
+    warnings, such as missing copies, don't trigger another message.
     """
     is_gone_node_reported = any(_kind(key) in GONE and alert.is_told for key, alert in state.alerts.items())
     for key, alert in state.alerts.items():
@@ -243,7 +254,7 @@ def _has_new_problem(state: AlertState, now: int, delay_us: int) -> bool:
 
 
 def report(state: AlertState, figures: Iterable[str], now: int) -> tuple[Message, AlertState] | None:
-    """Do as `due` for the weekly report."""
+    """Return the weekly report and the state after sending it, or None if it isn't due."""
     if now - state.reported_at < REPORT_US:
         return None
     problems = [alert for alert in state.alerts.values() if not alert.gone_at]

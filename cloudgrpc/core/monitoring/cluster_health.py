@@ -1,4 +1,4 @@
-"""Rate the cluster's health as one number, and list warnings for operators, the worst first."""
+"""Compute the cluster's health score and list its admin warnings, most severe first."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.certificate_expiry import Ending
     from cloudgrpc.core.nodes.problems import NodeProblem
 
-# A warning appears when more than this share of a capacity or limit is used.
+# Warn when more than this fraction of a capacity or limit is used.
 NEARLY = 0.9
 
-# A warning appears when a node's health score is below this.
+# Warn when a node's health score is below this value.
 UNWELL = 0.5
 
 
 class Risk(StrEnum):
-    """The smallest loss that a drive would not survive. Its operator has accepted it, so it is no warning."""
+    """The smallest loss that the cluster wouldn't survive. The admin has accepted this risk, so it isn't a warning."""
 
     DISK = "disk"
     MACHINE = "machine"
@@ -47,7 +47,7 @@ RISK_WORDS: dict[str, str] = {
 
 @dataclass(frozen=True)
 class LocalDisk:
-    """A data disk of the gateway's machine. `is_readable` is None if it did not answer in time."""
+    """A data disk in the gateway's machine. `is_readable` is None if the disk didn't respond in time."""
 
     folder: str
     is_readable: bool | None
@@ -55,28 +55,28 @@ class LocalDisk:
 
 @dataclass(frozen=True)
 class NodeFacts:
-    """The state of a node, as far as the warnings depend on it."""
+    """The parts of a node's state that warnings depend on."""
 
     node_id: str
     is_online: bool
     is_draining: bool
-    # The node accepts new chunks. Unhealthy nodes do so too, while there are not enough healthy ones.
+    # Whether the node accepts new chunks. Unhealthy nodes also do when there aren't enough healthy ones.
     takes_chunks: bool
-    # Garbage collection deletes unused chunks on this node.
+    # Whether garbage collection is deleting unused chunks on this node.
     is_collecting: bool
     score: float
-    # This says why the node accepts no new chunks, or is unhealthy.
+    # Why the node is unhealthy or isn't accepting new chunks.
     problem: NodeProblem | None
     used_bytes: int
     capacity_bytes: int
-    # The node sends heartbeats, but this gateway cannot read from it.
+    # The node is sending heartbeats, but this gateway can't read from it.
     is_unreachable: bool = False
     is_distrusted: bool = False
     is_long_gone: bool = False
-    # No chunk was read back from the node for a long time.
+    # No chunk has been read back from the node for a long time.
     is_unproven: bool = False
     registered_at: int = 0
-    # This is set for a node with a problem, if its disk is in the gateway's machine.
+    # Only set if the node has a problem and its disk is in the gateway's machine.
     disk: LocalDisk | None = None
 
     @property
@@ -86,13 +86,13 @@ class NodeFacts:
 
 @dataclass(frozen=True)
 class Facts:
-    """The state of the cluster, as far as the warnings depend on it."""
+    """The parts of the cluster's state that warnings depend on."""
 
-    # This many chunks have all their copies.
+    # The number of chunks that have all their copies.
     whole: int
-    # This many chunks have too few copies.
+    # The number of chunks with too few copies.
     missing: int
-    # This many chunks have no good copy.
+    # The number of chunks with no good copy.
     lost: int
     copies_missing: int
     bytes_missing: int
@@ -105,30 +105,30 @@ class Facts:
     is_key_unsaved: bool
     endings: Sequence[Ending]
     nodes: Sequence[NodeFacts]
-    # Other components report these warnings.
+    # Warnings reported by other components.
     others: Sequence[Concern] = ()
     awaits_backup: bool = False
     disk: DiskUse = field(default_factory=DiskUse)
-    # While too few nodes remain, fewer copies are wanted than were promised.
+    # The current target number of copies. Lower than `copies_promised` while there are too few nodes.
     copies_wanted: int = 1
     copies_promised: int = 1
-    # This many of the `missing` chunks have all their copies on offline nodes.
+    # The number of `missing` chunks whose copies are all on offline nodes.
     unreachable: int = 0
-    # This many of the `whole` chunks could have their copies in more zones.
+    # The number of `whole` chunks whose copies could be spread over more zones.
     together: int = 0
-    # This counts the zones of the nodes that stay. It is 0 if all run on the gateway's machine, whose loss stops
-    # everything anyway.
+    # The number of zones among the nodes that aren't being removed. It's 0 if they all run on the gateway's machine,
+    # because losing that machine stops everything anyway.
     zones: int = 0
-    # This is the setting, which is 0 unless the operator has chosen a drive without a spare node.
+    # The `accepted_copies` setting, which is 0 unless the admin has chosen to run without a spare node.
     copies_accepted: int = 0
     sells: bool = True
-    # The accounts share the drive's space, so the sum of their quotas has no limit.
+    # Whether accounts share the cluster's space, in which case the sum of their quotas is unlimited.
     has_shared_quotas: bool = False
     has_other_gateways: bool = False
 
     @property
     def used_bytes(self) -> int:
-        """Return the used disk space. The nodes report new chunks only with their next heartbeat."""
+        """The disk space in use. Nodes don't report new chunks until their next heartbeat."""
         return max(self.disk.total_bytes, sum(node.used_bytes for node in self.nodes))
 
     @property
@@ -141,11 +141,11 @@ class Facts:
 
 
 def health(facts: Facts) -> float:
-    """Return the cluster's health from 0 to 1.
+    """Return the cluster's health score, from 0 to 1.
 
-    It is the share of chunks with all their copies, or the mean score of the nodes if that is lower. It is 0 if nothing
-    can be written. With too few nodes for the promised copies, the share counts only in that proportion. A
-    chunk whose copies should move apart counts half.
+    The score is the fraction of chunks that have all their copies, or the mean node score if that is lower. It's 0 if
+    nothing can be written. If there are too few nodes for the promised copies, the fraction is scaled down in
+    proportion. A chunk whose copies should be spread further apart counts as half.
     """
     if not facts.can_write:
         return 0.0
@@ -155,35 +155,35 @@ def health(facts: Facts) -> float:
 
 
 def accepted_risk(facts: Facts) -> Risk | None:
-    """Return what a drive with accepted copies would not survive. Return None if it survives the loss of a zone."""
+    """Return the risk the admin accepted by setting `accepted_copies`, or None if losing a zone is survivable."""
     if not facts.copies_accepted or not facts.nodes:
         return None
     if facts.copies_wanted == 1:
         return Risk.DISK
-    # The only master key would be lost with the system's disk. That is a warning, and no accepted risk.
+    # An unsaved master key would be lost with the system disk. That's a warning rather than an accepted risk.
     return Risk.MACHINE if facts.zones <= 1 and not facts.is_key_unsaved else None
 
 
 def warnings(facts: Facts) -> list[Concern]:
-    """Return all warnings about the cluster, the gravest first."""
+    """Return all warnings about the cluster, most severe first."""
     return sorted(_warnings(facts), key=_rank)
 
 
 def _rank(concern: Concern) -> int:
-    # A disk comes before its consequences, because its warning says what to do.
+    # A disk problem ranks before its consequences, because its warning says what to do.
     if isinstance(concern, concerns.DiskFull | concerns.DataLost | concerns.NodeDiskFailed):
         return 0
     return 1 if concern.gravity == "critical" else 2
 
 
 def _warnings(facts: Facts) -> Iterator[Concern]:
-    """Yield all warnings about the cluster, beginning with those about lost or unreadable data.
+    """Yield all warnings about the cluster, starting with those about lost or unreadable data.
 
-    `copies_promised` is the number of copies when healthy, and `copies_wanted` is lower while there are too few nodes.
-    `together` counts the chunks whose copies could be in more zones. `promised_bytes` is the sum of all quotas, and
-    `promisable_bytes` is its limit. `endings` are certificates that expire soon.
+    `copies_promised` is the number of copies in a healthy cluster, and `copies_wanted` is lower while there are too few
+    nodes. `together` counts the chunks whose copies could be spread over more zones. `promised_bytes` is the sum of all
+    quotas, and `promisable_bytes` is the limit on that sum. `endings` lists the certificates that expire soon.
     """
-    # A full disk comes first, because no heartbeat is recorded then, so the nodes only seem to fail.
+    # A full disk comes first: it stops heartbeats from being recorded, so the nodes only appear to be failing.
     yield from (one for one in facts.others if isinstance(one, concerns.DiskFull))
     yield from _of_data(facts)
     for node in facts.nodes:
@@ -213,14 +213,14 @@ def _warnings(facts: Facts) -> Iterator[Concern]:
 def _of_quotas(facts: Facts) -> Iterator[Concern]:
     if facts.sells and facts.has_shared_quotas:
         yield concerns.SellsSharedQuotas()
-    # A drive that sells nothing may share out all of its storage.
+    # A server that doesn't sell storage may allocate all of it.
     promisable_share = NEARLY if facts.sells else 1
     if not facts.has_shared_quotas and facts.promised_bytes > facts.promisable_bytes * promisable_share:
         yield concerns.PoolPromised(promised_bytes=facts.promised_bytes, limit_bytes=facts.promisable_bytes)
 
 
 def _of_small_nodes(facts: Facts) -> Iterator[Concern]:
-    """Name each node that was too small for the drive and has filled up, so that new chunks get one copy less."""
+    """Yield a warning for each undersized node that has filled up, leaving new chunks with one less copy."""
     staying = sorted((node for node in facts.nodes if not node.is_draining), key=lambda node: node.registered_at)
     usage = {node.node_id: (node.used_bytes, node.capacity_bytes) for node in staying}
     for node_id in outgrown_node_ids(usage, facts.copies_promised, facts.copies_accepted):
@@ -228,10 +228,11 @@ def _of_small_nodes(facts: Facts) -> Iterator[Concern]:
 
 
 def _of_data(facts: Facts) -> Iterator[Concern]:
-    """Yield the warnings that stored files are lost or unreadable, or that the drive takes no new ones.
+    """Yield warnings about lost or unreadable files, and about the cluster not accepting new files.
 
     `lost` and `unreachable` count chunks. `takers` counts the nodes that accept new chunks. `awaits_backup` means that
-    the database is empty although the nodes hold files. `restored_at` is set while a restored drive is still read-only.
+    the database is empty although the nodes store files. `restored_at` is set while a restored server is still
+    read-only.
     """
     if facts.lost:
         yield concerns.DataLost(count=facts.lost)
@@ -246,7 +247,7 @@ def _of_data(facts: Facts) -> Iterator[Concern]:
 
 
 def _of_local_disk(node: NodeFacts) -> concerns.Diagnosis | None:
-    """Return the warning that names the folder of a failed or unserved disk in the gateway's machine, or None."""
+    """Return a warning with the folder of a local disk that has failed or whose node has stopped, or None."""
     disk = node.disk
     if disk is None:
         return None
@@ -259,9 +260,9 @@ def _of_local_disk(node: NodeFacts) -> concerns.Diagnosis | None:
 
 
 def _of_node(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
-    """Yield the most serious warning about a node, and one more if garbage collection has stopped there.
+    """Yield a node's most severe warning, plus another if garbage collection has stopped on the node.
 
-    Garbage collection stops on a node that has too many files which the database does not know.
+    Garbage collection stops when a node has too many files that aren't in the database.
     """
     symptom = next(_symptom_of(node, facts), None)
     diagnosis = _of_local_disk(node)
@@ -274,17 +275,18 @@ def _of_node(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
 
 
 def _symptom_of(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
-    """Yield the most serious warning that a node's behaviour gives, if there is one.
+    """Yield the most severe warning about a node's observed behaviour, if there is one.
 
-    `is_unreachable` means that the node sends heartbeats, but this gateway cannot read from it. It still counts as
-    online while another gateway can. `is_unproven` means that no chunk was read back from it for days.
+    `is_unreachable` means that the node is sending heartbeats, but this gateway can't read from it. The node still
+    counts as online as long as another gateway can. `is_unproven` means that no chunk has been read back from it for
+    days.
     """
     if node.is_unreachable:
         may_be_read_elsewhere = node.is_online and facts.has_other_gateways
         yield (concerns.NodeCutOff if may_be_read_elsewhere else concerns.NodeUnreachable)(node_id=node.node_id)
     elif not node.is_online:
-        # `lost_id` adds the advice to remove the node as lost. If no node is online, they may all serve a server that
-        # has replaced this one, so the advice is left out.
+        # `lost_id` adds the advice to remove the node as lost. Omit it if no node is online, because the nodes may all
+        # be working for a server that has replaced this one.
         is_any_online = any(one.is_online for one in facts.nodes)
         lost_id = node.node_id if node.is_long_gone and is_any_online else ""
         yield concerns.NodeOffline(node_id=node.node_id, lost_id=lost_id)

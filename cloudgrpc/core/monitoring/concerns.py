@@ -1,7 +1,7 @@
-"""List every warning that operators can get.
+"""Every warning that admins can receive.
 
-This is a message catalogue, as `catalogue.py` describes it. `cluster_health.warnings` decides which warnings apply. The
-status, the console, the alerts and the metrics all show these same entries.
+This is a message catalogue, as described in `catalogue.py`. `cluster_health.warnings` decides which warnings apply. The
+status, admin console, alerts and metrics all use these same entries.
 """
 
 import json
@@ -19,7 +19,9 @@ SAVE_SECRETS = "cloudgrpc secrets code"
 
 
 class Concern(Entry):
-    """A warning for operators. `extra_hint` is further advice, which the short line of `admin --status` leaves out."""
+    """A warning for admins. `extra_hint` is additional advice that is left out of the short line in `admin
+    --status`.
+    """
 
     shown_in = Shown.CONSOLE | Shown.TERMINAL
 
@@ -30,7 +32,7 @@ class Concern(Entry):
 
     @property
     def kind(self) -> str:
-        """The code up to its dot. Warnings of one kind about one node are one alert."""
+        """The part of the code before the dot. Warnings with the same kind and node form a single alert."""
         return self.code.partition(".")[0]
 
     @property
@@ -39,7 +41,7 @@ class Concern(Entry):
 
     @property
     def symptom(self) -> "Concern":
-        """The warning whose code programs get for this one."""
+        """The warning whose code is reported to scripts and metrics for this one."""
         return self
 
     def full_advice(self, locale: Locale) -> str:
@@ -51,7 +53,9 @@ class Concern(Entry):
 
 
 class Diagnosis(Concern):
-    """A warning that tells people the cause of another. Scripts and metrics still get the code of that other one."""
+    """A warning that explains the cause of another warning, its symptom. Scripts and metrics still get the symptom's
+    code.
+    """
 
     def explain(self, symptom: Concern) -> None:
         self._symptom = symptom
@@ -168,8 +172,8 @@ class NodeOffline(Concern):
         "Check its power and network connection.[ If it's permanently lost, run: cloudgrpc admin node remove --lost "
         "{lost_id}]"
     )
-    # This is set only after a day, and while other nodes are online. Otherwise the node may serve a server that has
-    # replaced this one.
+    # Only set after a day, and only while other nodes are online. Otherwise the node may be working for a server that
+    # has replaced this one.
     lost_id: str = ""
 
 
@@ -409,7 +413,10 @@ class SmsWaiting(Concern):
 
 
 class JobsGivenUp(Concern):
-    """`details` counts the jobs by kind and reason, as in "2 preview (data_lost), 1 mail (expired)"."""
+    """Background jobs were aborted.
+
+    `details` counts the jobs by kind and reason, as in "2 preview (data_lost), 1 mail (expired)".
+    """
 
     code = "jobs_given_up"
     words = "Some background jobs were aborted in the last 24 hours: {details}."
@@ -419,7 +426,7 @@ class JobsGivenUp(Concern):
 
 
 class JobsFailing(Concern):
-    """`details` is as in `JobsGivenUp`."""
+    """Background jobs keep failing. `details` has the same format as in `JobsGivenUp`."""
 
     code = "jobs_failing"
     words = "Some background jobs keep failing: {details}. Each job downloads its file again every day."
@@ -571,7 +578,7 @@ class PlaceholderDigestKey(Concern):
 
 
 class CertificateEnding(Concern):
-    # This names the node or the authority.
+    # The name of the node or certificate authority.
     name: str
     ends_at: int
 
@@ -643,7 +650,9 @@ class PaymentsWaiting(Concern):
 
 
 class News(Concern):
-    """A warning about something that happens repeatedly. Each later `latest_at` is an alert, and its end is none."""
+    """A warning about a recurring event. Each newer `latest_at` triggers an alert, but no alert is sent when it
+    clears.
+    """
 
     latest_at: int
 
@@ -656,7 +665,7 @@ class ClaimsWaiting(News):
     hint = "Check the details against your own statement. Use the admin console, or run: cloudgrpc admin payment claims"
     extra_hint = "[— Open {url}]"
     count: int
-    # These are the sums for each currency.
+    # The total for each currency.
     amounts: str = ""
     url: str = ""
 
@@ -699,7 +708,7 @@ class GatewayOverloaded(Concern):
 
 
 def decoded(code: str, facts: str) -> Concern | None:
-    """Return the warning that `Entry.coded` has described, or None if only a later release knows it."""
+    """Rebuild a warning from its `Entry.coded` form, or return None if it comes from a newer release."""
     values = json.loads(facts or "{}")
     try:
         if problem := values.get("problem"):

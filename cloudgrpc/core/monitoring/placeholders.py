@@ -1,7 +1,7 @@
-"""Recognize secrets that were copied from a template and never filled in, such as your_secure_admin_key_here.
+"""Detect secrets that were copied from a template and never filled in, such as your_secure_admin_key_here.
 
-Such a secret is long enough, but it is the first that an attacker tries. This is a dictionary check: a placeholder
-consists only of the words that templates use, and one of them asks the reader to fill it in.
+Such a secret is long enough, but it's the first thing an attacker would try. This is a dictionary check: a placeholder
+consists only of words that templates use, at least one of which prompts the reader to fill it in.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.monitoring.concerns import Concern
 
-# The words of templates in English and French.
+# Words used in English and French templates.
 PROMPTS = "your|here|change|replace|insert|example|sample|placeholder|default|todo|votre|ici|changez|remplacez"
 FILLERS = (
     "admin|cluster|digest|gateway|cloudgrpc|api|key|secret|password|token|string|value|secure|strong|long|random|super"
@@ -24,10 +24,10 @@ FILLERS = (
     "|cl[eé]|secr[eè]te|motdepasse|moi"
 )
 
-# A few digits at the end, as in changeme123, do not make a secret.
+# A few trailing digits, as in changeme123, don't turn a placeholder into a secret.
 TEMPLATE_WORDS = re.compile(rf"(?:{PROMPTS}|{FILLERS})+\d{{0,6}}")
 
-# These are a description in angle brackets, a variable that nothing has expanded, and a row of the letter x.
+# A description in angle brackets, an unexpanded variable, or a run of the letter x.
 BLANK = re.compile(r"<[^\W\d][\w -]*>|\$\{\w+\}|x[x_-]+")
 
 
@@ -40,9 +40,9 @@ def is_placeholder(secret: str) -> bool:
 
 
 def warnings(*, admin_key: str, cluster_secrets: Iterable[str], digest_key: str) -> list[Concern]:
-    """Return a warning for each of a drive's own secrets that is a placeholder.
+    """Return a warning for each of the server's own secrets that is a placeholder.
 
-    The passwords of other services need none: those services refuse a placeholder, and that is reported.
+    Passwords for other services aren't checked: those services reject a placeholder, and that failure is reported.
     """
     found: list[Concern] = []
     if is_placeholder(admin_key):

@@ -1,4 +1,4 @@
-"""Estimate the time until remaining work is done, from its recent progress."""
+"""Estimate how long the remaining work will take, based on recent progress."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# Samples are used for this long. Older ones say nothing about the current rate.
+# How long samples are kept. Older samples don't reflect the current rate.
 WINDOW_S = 180.0
 
 UNKNOWN = -1.0
@@ -17,26 +17,26 @@ UNKNOWN = -1.0
 
 @dataclass(frozen=True)
 class Sample:
-    """The amount of work that was left at one moment."""
+    """The amount of work remaining at a point in time."""
 
     at_s: float
     left: float
 
 
 def recent(samples: Sequence[Sample], latest: Sample) -> list[Sample]:
-    """Return the samples to keep, with `latest` as the last one.
+    """Return the samples worth keeping, with `latest` appended.
 
-    At least one earlier sample stays, even if it is old. If no work is left, the earlier samples are dropped, because
-    they say nothing about work that begins later.
+    At least one earlier sample is kept, however old. Once no work remains, all earlier samples are dropped, because
+    they don't apply to work that starts later.
     """
     kept = [one for one in samples if latest.at_s - WINDOW_S <= one.at_s] or list(samples[-1:])
     return [*kept, latest] if latest.left > 0 else [latest]
 
 
 def rate(samples: Sequence[Sample]) -> float:
-    """Return the work done per second since the first progress, or 0 if there was no progress.
+    """Return the work done per second since progress began, or 0 if there has been no progress.
 
-    When work was added, so that more was left than before, that interval counts as no progress.
+    An interval in which the remaining work grew counts as no progress.
     """
     steps = list(pairwise(samples))
     while steps and steps[0][1].left >= steps[0][0].left:
@@ -48,7 +48,7 @@ def rate(samples: Sequence[Sample]) -> float:
 
 
 def seconds_left(samples: Sequence[Sample]) -> float:
-    """Return the estimated seconds until no work is left, or UNKNOWN if there was no progress yet."""
+    """Estimate the seconds until the work is done. Return `UNKNOWN` if there has been no progress yet."""
     if not samples or samples[-1].left <= 0:
         return 0.0
     speed = rate(samples)

@@ -1,20 +1,20 @@
-"""Recognise a node that is often away, such as a box that its holder switches off at night.
+"""Detect nodes that are often offline, such as a remote node that its owner switches off at night.
 
-Repair copies the chunks of an absent node to other nodes. If those extra copies were deleted whenever the node returns,
-each night would copy its whole content again over home lines. So the cluster uses hysteresis: one long absence marks a
-node as often away, and only a week without another one removes the mark. `core.replication.spread` keeps the extra
-copies meanwhile.
+Repair copies an offline node's chunks to other nodes. If the extra copies were deleted every time the node came back,
+all of its data would be copied again each night over home internet connections. So the cluster uses hysteresis: one
+long absence marks a node as often offline, and the mark is only cleared after a week without another. Until then,
+`core.replication.spread` keeps the extra copies.
 """
 
 from cloudgrpc.core.clock import DAY_US, MINUTE_US
 
-# This is the default of `[upkeep] repair_delay_s`. A shorter absence causes few copies or none.
+# The default value of `[upkeep] repair_delay_s`. A shorter absence causes little or no copying.
 LONG_ABSENCE_US = 5 * MINUTE_US
 
-# The mark lasts more than a week, so that it also covers a box that is off only on Sundays.
+# Just over a week, to cover a remote node that is only switched off on Sundays.
 REMEMBERED_US = 8 * DAY_US
 
-# A node that is often away is expected back for this long.
+# How long to expect a node to come back if it's often offline.
 EXPECTED_BACK_US = DAY_US
 
 

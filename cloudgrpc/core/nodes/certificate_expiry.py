@@ -1,4 +1,4 @@
-"""Decide when to warn that a certificate or a certificate authority expires."""
+"""Decide when to warn that a certificate or certificate authority (CA) is about to expire."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ from dataclasses import dataclass
 from enum import Enum
 
 DAY_US = 86400 * 1_000_000
-# Warn in the last fifth of a certificate's lifetime. Automatic renewal starts earlier, when a third is left.
+# Warn during the last fifth of a certificate's lifetime. Automatic renewal starts earlier, with a third left.
 UNRENEWED = 5
-# Warn this long before a certificate authority expires. Until then, its successor must reach nodes that rarely run, and
-# people who have a copy of the authority's file.
+# How long before a CA expires to start warning. Its replacement needs time to reach nodes that rarely run, and anyone
+# who has a copy of the CA file.
 AUTHORITY_US = 180 * DAY_US
-# Warn this long before `[tls] certificate_file` expires. Such certificates are normally renewed earlier.
+# How long before `[tls] certificate_file` expires to start warning. These certificates are normally renewed earlier.
 OWN_US = 14 * DAY_US
-# A box can rejoin by its key for this long after its certificate has expired. That covers a year without power.
+# How long after its certificate expires a remote node can still rejoin using its key. Covers a year without power.
 REJOIN_US = 400 * DAY_US
 
 
 class Whose(Enum):
     NODE = "node"
     GATEWAY = "gateway"
-    # This is the certificate in `[tls] certificate_file`, which people renew outside of CloudGrpc.
+    # The certificate in `[tls] certificate_file`, which is renewed outside CloudGrpc.
     PEOPLE = "people"
     AUTHORITY = "authority"
 
@@ -29,7 +29,7 @@ class Whose(Enum):
 class Ending:
     """A certificate that expires soon.
 
-    `name` is the ID of the node or authority. `ends_at` is in microseconds since 1970.
+    `name` is the ID of the node or CA. `ends_at` is in microseconds since the Unix epoch.
     """
 
     whose: Whose
@@ -38,7 +38,7 @@ class Ending:
 
 
 def is_ending(whose: Whose, issued_at: int, ends_at: int, now: int) -> bool:
-    """Return whether a certificate expires so soon that operators need a warning. All times are in microseconds."""
+    """Return whether a certificate expires soon enough to warn admins. All times are in microseconds."""
     left = ends_at - now
     if whose is Whose.AUTHORITY:
         return left < AUTHORITY_US

@@ -1,8 +1,8 @@
-"""Gather the routine reads of each node into one window a day, so that an idle disk can spin down.
+"""Group each node's routine reads into one window a day, so that an idle disk can spin down.
 
-Scrub, proofs and inventories begin only while a window is open, and then go on until they have caught up. A window also
-opens whenever the disk spins anyway: after a start, and after the node has stored or deleted something. So the rule
-needs no hour of the day, and holds for a machine that is off at night.
+Scrubs, proofs and inventories only start while a window is open, and then continue until they have caught up. A window
+also opens whenever the disk is spinning anyway: after startup, and after the node stores or deletes something. This
+means the rule doesn't depend on the time of day, and also works for a machine that is switched off at night.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 WINDOW_US = 10 * MINUTE_US
 
-# An operator who asks for inventories or proofs more often than this gets them all day.
+# If an admin configures inventories or proofs to run more often than this, they run throughout the day.
 MIN_INTERVAL_S = 3600
 
 
@@ -28,8 +28,8 @@ class DiskRest:
         self._changed_at: dict[str, int] = {}
 
     def observe(self, used_bytes: Mapping[str, int], moment: int) -> set[str]:
-        """Note what each online node stores at present, and return the nodes whose disks should be left alone."""
-        # After a gap, the gateway has started or resumed, or the clock was set.
+        """Record each online node's current usage, and return the nodes whose disks should be left idle."""
+        # A gap between observations means that the gateway started or resumed, or the clock was changed.
         if abs(moment - self._observed_at) > WINDOW_US or moment - self._daily_at >= DAY_US:
             self._daily_at = moment
             self._used_bytes = {}

@@ -1,4 +1,4 @@
-"""Rate a storage node's health as one number, and say why it takes no new chunks."""
+"""Calculate a storage node's health score, and explain why the node isn't accepting new chunks."""
 
 from __future__ import annotations
 
@@ -12,27 +12,26 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.problems import NodeProblem
 
-# The score drops only after this many intervals without a heartbeat, because a single one may get lost.
+# Heartbeat intervals without a heartbeat before the score drops. This allows for a single lost heartbeat.
 BEATS = 2
 
-# The score drops when less than this share of the node's capacity is free.
+# The score drops when less than this fraction of the node's capacity is free.
 AMPLE_SHARE = 0.1
 
-# The score drops when a small call, which uses the network and the node's disk, takes longer than this.
+# The score drops when a probe (a small request that uses the network and the node's disk) takes longer than this.
 PROMPT_S = 0.1
 
-# The lowest factor for latency. It is above the default of `least_health`, so that nodes which are merely busy still
-# accept writes.
+# The minimum latency factor. It's above the default `least_health`, so nodes that are merely busy still accept writes.
 SLOWEST = 0.4
 
 
 @dataclass(frozen=True)
 class Vitals:
-    """Measurements of a node.
+    """The measurements used to score a node's health.
 
-    `heartbeat_age_s` is the time since the last heartbeat. `silence_s` is the part of that time in which this gateway
-    was running and could have received another heartbeat. `latency_s` is the duration of a small call to the node, None
-    before the first call. `failing_s` is for how long all of this gateway's probes have failed.
+    `heartbeat_age_s` is the time since the last heartbeat. `silence_s` is the part of that time when this gateway was
+    running and could have received another heartbeat. `latency_s` is how long a probe takes, or None before the first
+    probe. `failing_s` is how long all of this gateway's probes have been failing.
     """
 
     heartbeat_age_s: float
@@ -46,11 +45,11 @@ class Vitals:
 
 @dataclass(frozen=True)
 class Health:
-    """A node's health. `score` goes from 0 (dead) to 1 (perfect).
+    """A node's health. `score` ranges from 0 (dead) to 1 (perfect).
 
-    `problem` says why the node takes no new chunks, and is None if it takes them. `is_unwell` means that it is a
-    fault, not a full disk or an operator's decision. `is_unreachable` means that the node runs, but this gateway cannot
-    read from it. If the node is offline, no other gateway can.
+    `problem` is the reason the node isn't accepting new chunks, or None if it is accepting them. `is_unwell` means that
+    the problem is a fault, rather than a full disk or an admin's decision. `is_unreachable` means that the node is
+    running but this gateway can't read from it. If the node is also marked offline, no other gateway can either.
     """
 
     score: float
@@ -67,17 +66,20 @@ class Health:
 
 
 def examine(vitals: Vitals, settings: Cluster, barred: NodeProblem | None = None) -> Health:
-    """Rate an online node. The score is the product of four factors from 0 to 1:
+    """Score an online node's health.
 
-    - heartbeat: 1 up to an age of twice `heartbeat_s`, then linearly down to 0 at `offline_after_s`
-    - space: 1 if at least 10 % are free, then linearly down to 0 if nothing is free
-    - errors: 1 minus the share of recent calls to the node that failed
-    - latency of a small call: 1 up to 0.1 s, then logarithmically down to 0.4 at `node_timeout_s`, never lower
+    The score is the product of four factors, each from 0 to 1:
 
-    Below `least_health` the node takes no new chunks, and the lowest factor is the reason. `barred` is another reason
-    for that, such as a read-only disk. It applies regardless of the score.
+    - heartbeat: 1 up to an age of twice `heartbeat_s`, then falls linearly to 0 at `offline_after_s`
+    - space: 1 if at least 10% is free, then falls linearly to 0 when nothing is free
+    - errors: 1 minus the fraction of recent requests to the node that failed
+    - probe latency: 1 up to 0.1 s, then falls logarithmically to a minimum of 0.4 at `node_timeout_s`
+
+    A node that scores below `least_health` gets no new chunks, and its lowest factor is reported as the reason.
+    `barred` is any other reason to give it no new chunks, such as a read-only disk, and applies regardless of the
+    score.
     """
-    # Heartbeats still arrive, but all of this gateway's probes have failed for as long as makes a node offline.
+    # Heartbeats are still arriving, but all of this gateway's probes have failed for at least the offline timeout.
     if vitals.failing_s >= settings.offline_after_s > vitals.heartbeat_age_s:
         return replace(absent(vitals), problem=barred or problems.CutOff(), is_unwell=not barred, is_unreachable=True)
     space = problems.AlmostFull(free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes)
@@ -89,7 +91,7 @@ def examine(vitals: Vitals, settings: Cluster, barred: NodeProblem | None = None
     }
     score = math.prod(factors.values())
     worst = None if barred or score >= settings.least_health else min(factors, key=factors.__getitem__)
-    # A full disk is no fault of the node.
+    # A full disk doesn't mean that the node is faulty.
     is_unwell = worst is not None and worst is not space
     return Health(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_unwell)
 
@@ -101,7 +103,7 @@ def absent(vitals: Vitals) -> Health:
 
 
 def unreachable(vitals: Vitals) -> Health:
-    """Return the health of a node that is offline although it sends heartbeats."""
+    """Return the health of a node that is marked offline even though it's sending heartbeats."""
     return replace(absent(vitals), problem=problems.Unreachable(), is_unreachable=True)
 
 

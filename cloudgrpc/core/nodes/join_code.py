@@ -1,8 +1,8 @@
-"""Encode and decode join codes, with which a machine joins the cluster as a storage node.
+"""Encode and decode join codes, which let a machine join the cluster as a storage node.
 
-A code contains the gateway's address, a certificate to trust, and a secret that works once. It is one line of
-base64url, short enough to paste into a terminal. To keep it short, it has only one certificate. The gateway sends the
-certificates of all its authorities when the node joins.
+A code contains the gateway's address, a certificate to trust and a single-use secret. It's one line of base64url, short
+enough to paste into a terminal. To save space it includes only one certificate; the gateway sends all of its CA
+certificates when the node joins.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ from cloudgrpc.languages import Message, Phrase
 
 MARK = "join1-"
 
-# A checksum of this length detects codes that were copied incompletely.
+# The length of the checksum that detects incompletely copied codes.
 CHECK_BYTES = 4
 
 MAX_LETTERS = 16_384
 
 
 class JoinCode(Struct, frozen=True, array_like=True):
-    """The contents of a join code. `host` and `port` are the address at which the gateway serves users.
+    """The contents of a join code. `host` and `port` are the gateway's user-facing address.
 
-    The gateway's TLS certificate is issued for the server name `name`. `root` is the certificate (DER) to verify it.
-    An empty one stands for the authorities that the system trusts.
+    `name` is the server name in the gateway's TLS certificate. `root` is the DER certificate to verify it against, or
+    empty to use the system's trusted CAs.
     """
 
     node_id: str
@@ -39,11 +39,11 @@ class JoinCode(Struct, frozen=True, array_like=True):
     name: str
     root: bytes
     secret: str
-    # These are the host and the port for nodes. Codes from before 0.4.0 lack them.
+    # The host and port that nodes connect to. Missing from codes created before 0.4.0.
     cluster_place: tuple[str, int] | None = None
 
     def __repr__(self) -> str:
-        # The secret is left out.
+        # Leave out the secret.
         return f"JoinCode({self.node_id!r}, {self.host!r}, {self.port})"
 
 
@@ -55,7 +55,7 @@ def encoded(code: JoinCode) -> str:
 def decoded(typed: str) -> JoinCode:
     """Decode a typed or pasted code, which may contain line breaks. Raises: JoinCodeUnreadable.
 
-    The first CHECK_BYTES are a checksum of the rest. It detects a code that was copied incompletely, and is no
+    The first `CHECK_BYTES` bytes are a checksum of the rest. It detects incompletely copied codes, but it isn't a
     signature.
     """
     text = "".join(typed.split())

@@ -1,4 +1,4 @@
-"""Check what a storage node reports about itself."""
+"""Validate the details that a storage node reports about itself."""
 
 from __future__ import annotations
 
@@ -10,27 +10,28 @@ from cloudgrpc.errors import InvalidField
 NODE_ID = re.compile(r"[a-z0-9][a-z0-9-]{0,62}\Z")
 INSTANCE_ID = re.compile(r"[0-9a-f]{32}\Z")
 
-# A node's capacity is limited, so that the sum over all nodes fits into a database column.
+# Node capacity is capped so that the total across all nodes fits in a database column.
 MAX_BYTES = 1 << 50
 
 ZONE = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]{0,62})?\Z")
 ZONE_RULE = "must be 1 to 63 letters, digits, dots, underscores or hyphens, and start with a letter or digit"
 ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
 
-# A node's reason for being read-only may have this many characters. Tables show it in one line.
+# The maximum length of a node's reason for being read-only, which tables display on one line.
 MAX_REASON_LENGTH = 300
 
 HOST = re.compile(r"[A-Za-z0-9.:\[\]-]{1,255}\Z")
-# The ways to a node: the gateway connects to its address, or uses connections that the node has opened.
+# Ways to reach a node: the gateway either connects to its address or uses connections that the node opened.
 INBOUND = "inbound"
 TUNNEL = "tunnel"
 
 
 @dataclass(frozen=True)
 class NodeRegistration:
-    """The facts that a node reports when it registers.
+    """The details that a node reports when it registers.
 
-    `instance_id` identifies its data folder. `metrics_address` is the HOST:PORT of its metrics page, "" without one.
+    `instance_id` identifies its data folder. `metrics_address` is the HOST:PORT of its metrics page, or "" if it has
+    none.
     """
 
     node_id: str
@@ -46,7 +47,7 @@ class NodeRegistration:
     zone: str = ""
     metrics_address: str = ""
     machine: str = ""
-    # The node does not report this. The gateway finds it out.
+    # Detected by the gateway, not reported by the node.
     way: str = INBOUND
 
 
@@ -66,11 +67,11 @@ def check_introduction(
     metrics_address: str = "",
     machine: str = "",
 ) -> NodeRegistration:
-    """Return what a registering node reports about itself, if all fields are valid. Raises: InvalidField.
+    """Validate a registering node's details and return them. Raises: InvalidField.
 
-    `instance_id` identifies the node's data folder. `zone` names the nodes that can fail together, and `machine` is
-    equal for the nodes of one computer. `reason_line` cuts the free texts to one printable line instead of refusing
-    them. Errors name the fields as the protocol does.
+    `instance_id` identifies the node's data folder. `zone` names a group of nodes that can fail together, and `machine`
+    is the same for all nodes on one computer. Free-text fields are never rejected; `reason_line` reduces them to one
+    printable line. Errors use the protocol's field names.
     """
     rules = [
         (
@@ -108,19 +109,19 @@ def check_introduction(
 
 
 def check_limit(limit_bytes: int) -> None:
-    """Check an operator's limit for a node's capacity. Raises: InvalidField."""
+    """Validate a node capacity limit set by an admin. Raises: InvalidField."""
     if not 0 <= limit_bytes <= MAX_BYTES:
         raise InvalidField(field="limit_bytes", reason="must be between 0 and 1 PiB")
 
 
 def reason_line(text: str) -> str:
-    """Return a node's text as one line that is safe for terminals and for PostgreSQL, which refuses NUL."""
+    """Reduce text from a node to one line that is safe for terminals and PostgreSQL (which rejects NUL)."""
     return "".join(letter if letter.isprintable() else "?" for letter in text[:MAX_REASON_LENGTH])
 
 
 def could_be_a_node(node_id: str, instance_id: str) -> bool:
-    """Return whether both IDs are well formed, as those of all registered nodes are.
+    """Return whether both IDs are well formed, which is true for every registered node.
 
-    Check this before looking for the node in the database, because PostgreSQL refuses texts with NUL.
+    Call this before looking up the node in the database, because PostgreSQL rejects strings that contain NUL.
     """
     return bool(NODE_ID.match(node_id) and INSTANCE_ID.match(instance_id))

@@ -1,7 +1,7 @@
-"""Describe the release that a drive offers to its nodes, and write the shell lines that install it.
+"""Describe the release that a server offers to its nodes, and build the shell commands that install it.
 
-The lines form a chain of checksums. A line contains the digest of a script, and the script contains the digests of the
-release's files. So a box that got the line from its operator need not trust the connection.
+The commands form a chain of checksums: a command contains the digest of a script, and the script contains the digests
+of the release files. So a remote node that got the command from its admin doesn't need to trust the connection.
 """
 
 from __future__ import annotations
@@ -10,34 +10,34 @@ import hashlib
 import shlex
 from dataclasses import dataclass
 
-# The web server offers the release under this path, together with the script that installs it.
+# The URL path where the web server serves the release and its install script.
 PATH = "/program/"
 SCRIPT = "box.sh"
 
 
 @dataclass(frozen=True)
 class Offer:
-    # The version is "" if the drive offers no release.
+    # Empty if the server doesn't offer a release.
     version: str = ""
-    # This is the text of SCRIPT.
+    # The contents of `SCRIPT`.
     script: str = ""
-    # The script and the release's files lie under this address.
+    # The base URL of the script and the release files.
     url: str = ""
-    # This command downloads from that address.
+    # The command for downloading from `url`.
     wget: str = ""
 
     @property
     def fetch_script(self) -> str:
-        """Return the command that puts the script into the current folder, and fails if it is not this one."""
+        """Return a command that downloads the script to the current folder and verifies its checksum."""
         digest = hashlib.sha256(self.script.encode()).hexdigest()
         download = f"{self.wget} -O {SCRIPT} {shlex.quote(self.url + SCRIPT)}"
         verify = f"echo {digest} {SCRIPT} | sha256sum -c"
         return f"{download} && {verify}"
 
     def line(self, code: str = "") -> str:
-        """Return the line that sets up a node with this join code. Without one, it upgrades a machine's nodes."""
-        # Without an offered release, the box must have the program already.
+        """Return the command to set up a node with a join code, or to upgrade a machine's nodes without one."""
+        # If no release is offered, CloudGrpc must already be installed on the remote node.
         setup = f"sudo sh {SCRIPT}" if self.version else "sudo cloudgrpc setup node"
-        # The code goes through a pipe, because other users of the box can read a program's arguments.
+        # Pipe the code in, because other users on the machine can read a process's arguments.
         command = f"echo {code} | {setup} --join - --yes" if code else f"{setup} --yes"
         return f"{self.fetch_script} && {command}" if self.version else command

@@ -1,4 +1,4 @@
-"""Identify the caller of a request by its address, device and program."""
+"""Identify the client behind a request by its address, device and program name."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ CLIENT_LETTERS = 100
 
 @dataclass(frozen=True)
 class Visitor:
-    """The caller of a request.
+    """The client that made a request.
 
-    `connection` is its address and port, "" behind a proxy. `host` is the address that rate limits count, "" if
-    unknown. `client` is the name that the program reports about itself. `device` is the ID in its device
-    token, and `email_marks` stand for the e-mail addresses that were verified there.
+    `connection` is its address and port, or "" behind a proxy. `host` is the address used for rate limiting, or "" if
+    unknown. `client` is the program's self-reported name. `device` is the ID in its device token, and `email_marks` are
+    hashes of the email addresses verified on that device.
     """
 
     connection: str = ""
@@ -29,7 +29,7 @@ class Visitor:
 
     @property
     def party(self) -> str:
-        """Return what tells this caller from others at its address, or "" if nothing does."""
+        """Return an ID that distinguishes this client from others at the same address, or "" if there is none."""
         return self.device or self.connection
 
     def has_verified(self, email: str) -> bool:
@@ -40,15 +40,15 @@ def email_mark(device: str, email: str) -> str:
     return hashlib.sha256(f"{device} {email}".encode()).hexdigest()[:16]
 
 
-# The caller of the current request. Each request sets it before anything else happens.
+# The client that made the current request. Set at the very start of each request.
 VISITOR: ContextVar[Visitor] = ContextVar("visitor", default=Visitor())  # noqa: B039 - the default is immutable
 
 
 def visitor_of(peer: str, forwarded: str, client: str, *, behind_proxy: bool) -> Visitor:
-    """Return the caller of a request. `peer` is its address as gRPC writes it, such as ipv4:127.0.0.1:40000.
+    """Identify a request's client. `peer` is its address in gRPC's format, such as ipv4:127.0.0.1:40000.
 
-    `forwarded` is the proxy's x-forwarded-for header. Only its last address was added by the proxy. The caller may have
-    made up the others.
+    `forwarded` is the proxy's x-forwarded-for header. Only the last address in it was added by the proxy; the client
+    may have forged the others.
     """
     program = "".join(letter for letter in client[:CLIENT_LETTERS] if letter.isprintable())
     if behind_proxy:
@@ -60,9 +60,10 @@ def visitor_of(peer: str, forwarded: str, client: str, *, behind_proxy: bool) ->
 
 @lru_cache(1024)
 def _network(host: str) -> str:
-    """Return the address that rate limits count: for IPv6 its /64 network, which usually belongs to one customer.
+    """Return the address to use for rate limiting.
 
-    An IPv4 address in IPv6 notation counts as IPv4. A text that is no IP address is only shortened.
+    For IPv6 this is the /64 network, which usually belongs to one customer. IPv4-mapped IPv6 addresses are treated as
+    IPv4. Anything that isn't an IP address is just truncated.
     """
     try:
         address = ipaddress.ip_address(host)

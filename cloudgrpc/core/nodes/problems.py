@@ -1,6 +1,6 @@
-"""List the reasons why a node takes no new chunks.
+"""The reasons why a node may not accept new chunks.
 
-Each reason is an entry of a catalogue: a code with facts, which is worded only when it is shown.
+Each reason is a catalogue entry: a code with parameters, which is only turned into a message when it's displayed.
 """
 
 import functools
@@ -13,7 +13,7 @@ from cloudgrpc.core.nodes.node_registration import reason_line
 
 
 def _age(age_s: float) -> str:
-    """Write an age in the largest unit of which it has at least two."""
+    """Format an age using the largest unit that gives a value of at least 2."""
     for length_s, word in ((86400, "days"), (3600, "hours"), (60, "min")):
         if age_s >= 2 * length_s:
             return f"{age_s / length_s:.0f} {word}"
@@ -147,21 +147,22 @@ class ReadOnly(NodeProblem):
 
 
 class Reported(NodeProblem):
-    """The node sent only a sentence, as nodes before 0.4.0 do, or a code that this version does not know."""
+    """The node sent only a message (as nodes before 0.4.0 do), or a code that this version doesn't recognise."""
 
     code = "reported"
     words = "{sentence}"
     sentence: str
 
 
-# With these problems a node cannot write, although it may have free storage.
+# Problems that prevent a node from writing even if it has free space.
 UNWRITABLE = (MountedReadOnly, ReadFailed, SpaceUnknown, StoreRefuses, WriteFailed)
 
 
 def dump(code: str, facts: str, sentence: str) -> str:
-    """Return the text that the database keeps for a node's report.
+    """Serialise a problem reported by a node, for storing in the database.
 
-    This is the problem's code and its facts as JSON. If this version cannot read those, it is the node's own sentence.
+    The result is the problem's code followed by its parameters as JSON. If this version can't parse those, the node's
+    own message is stored instead.
     """
     coded = reason_line(f"{code} {facts}")
     if isinstance(load(coded), Reported):
@@ -169,19 +170,20 @@ def dump(code: str, facts: str, sentence: str) -> str:
     return coded
 
 
-# The result is cached, because every placement of a chunk asks for the problem of each read-only node.
+# Cached because every chunk placement looks up the problem of each read-only node.
 @functools.lru_cache(maxsize=64)
 def load(stored: str) -> NodeProblem:
-    """Return the problem that `dump` has written."""
+    """Deserialise a problem that was written by `dump`."""
     if not stored:
         return ReadOnly()
     return _decode(stored) or Reported(sentence=stored)
 
 
 def _decode(stored: str) -> NodeProblem | None:
-    """Return the problem for a stored "CODE JSON", or None if the code is unknown or the facts do not suit it.
+    """Parse a stored "CODE JSON" string. Return None if the code is unknown or its parameters don't match.
 
-    The facts come from an untrusted node. So the problem is worded once as a trial, and must give a printable line.
+    The parameters come from an untrusted node, so the message is formatted once here to check that it produces a
+    printable line.
     """
     code, _, facts_json = stored.partition(" ")
     try:

@@ -1,16 +1,17 @@
-"""Decide how the upgrade of a node goes on: a state machine over the gateway's record and the node's report.
+"""The state machine for node upgrades, driven by the gateway's recorded state and the node's report.
 
-It is a rolling upgrade. All nodes fetch the release at once. One at a time then stops, and tries the new program. It
-keeps that program only on the gateway's order, so whatever interrupts the trial brings the earlier one back.
+Upgrades are rolling. All nodes download the release concurrently, then one node at a time stops and tests the new
+version. A node only keeps the new version when the gateway tells it to, so any interruption of the test rolls it back
+to the previous version.
 
     the gateway records    the node reports             the gateway orders
     ALLOWED                ALLOWED                      nothing
     FETCHING               ALLOWED                      FETCH
     WAITING                READY                        FETCH, which the node has done already
-    SWITCHING              READY, then TRYING           SWITCH, then KEEP once it has read from the new program
+    SWITCHING              READY, then TRYING           SWITCH, then KEEP once it has read from the new version
     ALLOWED                ALLOWED in the new version   nothing
 
-Nodes of other releases send and receive these words, so they never change.
+These values are exchanged with nodes running other releases, so they must never change.
 """
 
 from __future__ import annotations
@@ -20,35 +21,35 @@ from typing import Protocol
 
 from cloudgrpc import __version__
 
-# These states occur in both reports and records. A node is upgraded BY_HAND if it is too old, or if `setup` does not
-# manage it. REFUSED and ALLOWED are the choice of its holder.
+# States used both in node reports and in the gateway's records. `BY_HAND` applies to a node that is too old or isn't
+# managed by `setup`. The node's owner chooses between `REFUSED` and `ALLOWED`.
 BY_HAND = ""
 REFUSED = "refused"
 ALLOWED = "allowed"
 FAILED = "failed"
 
-# These occur only in reports: the node has fetched the release, or runs it on trial.
+# States used only in node reports: the node has downloaded the release, or is testing it.
 READY = "ready"
 TRYING = "trying"
 
-# These occur only in records, while an upgrade is running.
+# States used only in the gateway's records, while an upgrade is in progress.
 FETCHING = "fetching"
 WAITING = "waiting"
 SWITCHING = "switching"
 RUNNING = (FETCHING, WAITING, SWITCHING)
 
-# These are the steps that the gateway can order.
+# The steps that the gateway can tell a node to take.
 FETCH = "fetch"
 SWITCH = "switch"
 KEEP = "keep"
 
-# A trial may take this many times `[cluster] offline_after_s`.
+# The time limit for testing a new version, as a multiple of `[cluster] offline_after_s`.
 TRIAL_SILENCES = 20
 
 
 @dataclass(frozen=True)
 class Report:
-    """What a node says about its program in each heartbeat. `reason`: why its upgrade has failed."""
+    """The version and upgrade status that a node sends in each heartbeat. `reason` explains a failed upgrade."""
 
     version: str = __version__
     stage: str = BY_HAND
@@ -57,7 +58,10 @@ class Report:
 
 @dataclass(frozen=True)
 class Order:
-    """What the gateway answers. `step` is "" if there is nothing to do. `command` fetches the release's script."""
+    """The gateway's upgrade instruction to a node.
+
+    `step` is "" if there is nothing to do. `command` downloads the release's install script.
+    """
 
     step: str
     version: str
@@ -70,18 +74,18 @@ class Upgrader(Protocol):
     report: Report
 
     def hear(self, order: Order) -> None:
-        """Take the order that came with the answer to a heartbeat."""
+        """Accept the instruction from a heartbeat response."""
 
     async def run(self) -> None:
-        """Follow the orders, and return when the node must stop."""
+        """Carry out the gateway's instructions, and return when the node needs to stop."""
 
 
 def next_state(state: str, report: Report, wanted: str) -> str:
-    """Return what the gateway records about a node's upgrade after a heartbeat with this report.
+    """Return the upgrade state that the gateway should record after a heartbeat with this report.
 
-    `state` is the record so far, and `wanted` is the offered version, or "" for none. ALLOWED means that the node
-    accepts upgrades and none is running. BY_HAND means that the node cannot upgrade itself. This function never starts
-    an upgrade, and only advances or ends one.
+    `state` is the currently recorded state, and `wanted` is the offered version, or "" if there is none. `ALLOWED`
+    means that the node accepts upgrades and none is in progress. `BY_HAND` means that the node can't upgrade itself.
+    This function only advances or ends an upgrade; it never starts one.
     """
     if report.stage in {REFUSED, FAILED}:
         return report.stage
@@ -89,7 +93,7 @@ def next_state(state: str, report: Report, wanted: str) -> str:
         return BY_HAND
 
     runs_wanted_version = report.version == wanted
-    # A failure stays on record until an operator asks again, or until the node was upgraded by hand.
+    # A failure stays recorded until an admin requests the upgrade again or the node is upgraded manually.
     if state == FAILED and not runs_wanted_version:
         return FAILED
     has_finished = runs_wanted_version and report.stage == ALLOWED
@@ -99,10 +103,11 @@ def next_state(state: str, report: Report, wanted: str) -> str:
 
 
 def _next_running_state(state: str, stage: str, *, runs_wanted_version: bool) -> str:
-    # A node that was told to switch and is still ready has missed that order. Its turn is then decided again.
+    # If a node was told to switch but still reports `READY`, it missed the instruction and must wait for its turn
+    # again.
     if stage == READY:
         return WAITING
     if state != SWITCHING:
         return FETCHING
-    # A node that reports the earlier version during its turn has gone back.
+    # A node that reports the previous version during its turn has rolled back.
     return SWITCHING if runs_wanted_version else FAILED

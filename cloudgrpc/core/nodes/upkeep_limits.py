@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class UpkeepLimits:
-    """`is_paused`: it is outside the node's hours. A rate of 0 is no limit."""
+    """A node's maintenance limits. `is_paused` is true outside its maintenance hours. A rate of 0 means no limit."""
 
     is_paused: bool = False
     repair_mib_s: float = 0.0
@@ -15,6 +15,9 @@ class UpkeepLimits:
 
 
 def is_within(hours: str, hour: int) -> bool:
-    """Return whether an hour of the day lies in a span such as "22-6". "" and equal ends mean the whole day."""
+    """Return whether an hour of the day falls within a range such as "22-6".
+
+    An empty range, or one that starts and ends at the same hour, covers the whole day.
+    """
     first, end = map(int, hours.split("-")) if hours else (0, 0)
     return (hour - first) % 24 < ((end - first) % 24 or 24)

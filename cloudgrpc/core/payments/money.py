@@ -1,8 +1,8 @@
-"""Write amounts of money, and keep a client from buying in a currency that it did not show.
+"""Format amounts of money, and stop clients from buying in a currency that they didn't display.
 
-An amount is a whole number of units, together with the ISO 4217 code of its currency. Amounts are never converted.
-Releases up to 0.4.0 knew only XAF, and their names `price_xaf` and `amount_xaf` stay in tables and messages. Such a
-field holds units of the `currency` beside it, and a missing currency means XAF.
+An amount is a whole number of units plus an ISO 4217 currency code. Amounts are never converted. Releases up to 0.4.0
+only supported XAF, so tables and messages still use the names `price_xaf` and `amount_xaf`. These fields are in units
+of the accompanying `currency`, and a missing currency means XAF.
 """
 
 from __future__ import annotations
@@ -14,23 +14,28 @@ __all__ = ["DEFAULT_CURRENCY", "check_client_currency", "decimals", "format_mone
 
 
 def format_money(amount: float, currency: str) -> str:
-    """Return an amount such as "1,500 KES", or a fee such as "0.20 XAF". `Locale.money` words it for a customer."""
+    """Format an amount, such as "1,500 KES", or a fee, such as "0.20 XAF".
+
+    Use `Locale.money` for text shown to customers.
+    """
     digits = f"{amount:,.2f}".removesuffix(".00")
     return f"{digits} {currency or DEFAULT_CURRENCY}"
 
 
 def decimals(currency: str) -> int:
-    """Return how many decimals the amounts of a currency have: 2 for KES, and 0 for XAF."""
-    # Babel takes a while to import, and most commands do not need it.
+    """Return the number of decimal places in a currency: 2 for KES, 0 for XAF."""
+    # Babel is slow to import, and most commands don't need it.
     from babel.numbers import get_currency_precision
 
     return get_currency_precision(currency)
 
 
 def check_client_currency(client_currency: str, currency: str) -> None:
-    """Check that the buyer has seen the price in its real currency. Raises: CurrencyUnsupported, CurrencyChanged.
+    """Check that the customer saw the price in the right currency.
 
-    `client_currency` comes from the request. An older client sends none, and labels every price as XAF.
+    `client_currency` comes from the request. Older clients don't send it, and label every price as XAF.
+
+    Raises: CurrencyUnsupported, CurrencyChanged.
     """
     if not client_currency and currency != DEFAULT_CURRENCY:
         raise CurrencyUnsupported(currency=currency)

@@ -1,4 +1,4 @@
-"""Storage offers, the amounts charged for them, and messages to buyers about a payment's state."""
+"""Storage offers, the amounts charged for them, and payment status messages for customers."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from cloudgrpc.core.units import format_size
 if TYPE_CHECKING:
     from cloudgrpc.config import Tier
 
-# A redeemed voucher has this as its mode and as its provider.
+# The mode and provider of a redeemed voucher.
 VOUCHER = "voucher"
 
-# Money that a buyer sends to the operator's own number has this as its mode and as its provider.
+# The mode and provider of a payment that a customer sends directly to the admin's payment number.
 TRANSFER = "transfer"
 
 REAL_MODES = ("production", VOUCHER, TRANSFER)
-# These are the drive's own bounds on one purchase. The page repeats them in `choices.ts`.
+# The server's own limits on a single purchase. The web app duplicates them in `choices.ts`.
 MAX_QUANTITY = 100
 MAX_PRICE_XAF = 100_000_000
 
@@ -33,27 +33,30 @@ class Offer:
     description: str
     storage_bytes: int
     price_xaf: int
-    # This is the amount that is really charged, as `charged_xaf` computes it.
+    # The amount actually charged, as calculated by `charged_xaf`.
     amount_xaf: int
-    # The purchase lasts this many days. With 0 it lasts forever.
+    # How many days the purchase lasts, or 0 if it never expires.
     days: int = 0
-    # The storage and the price are those of this many of the tier.
+    # The number of units of the tier. The storage and price are totals for this quantity.
     quantity: int = 1
-    # The price and the amount are whole units of this currency.
+    # The currency of the price and the amount, which are both in whole units.
     currency: str = DEFAULT_CURRENCY
-    # The buyer gets a voucher for somebody else instead of the storage.
+    # Whether the customer gets a voucher to give to someone else, instead of the storage.
     is_gift: bool = False
 
     @property
     def full_description(self) -> str:
-        """Return the description with the duration, for clients that know no durations."""
+        """Return the description including the duration, for clients that don't support durations."""
         unit = "days" if self.days and self.days > 1 else "day"
         duration = f"for {self.days} {unit}" if self.days else ""
         return ", ".join(filter(None, [self.description, duration])) if self.description else duration.capitalize()
 
 
 def offer_of(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> Offer:
-    """Return the offer of `quantity` times a tier's storage, for the same days. `amount_xaf` is the total charge."""
+    """Build an offer for `quantity` times a tier's storage, with the same duration.
+
+    `amount_xaf` is the total charge.
+    """
     storage_bytes = (tier.storage_mb << 20) * quantity
     price_xaf = tier.price_xaf * quantity
     return Offer(
@@ -62,7 +65,7 @@ def offer_of(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> Offer
 
 
 def charged_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
-    """Return the amount to charge: the price, but at most `demo_max_xaf` in demo and sandbox mode.
+    """Return the amount to charge: the price, capped at `demo_max_xaf` in demo and sandbox mode.
 
     `mode` is config.Campay.mode.
     """
@@ -70,7 +73,7 @@ def charged_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
 
 
 def describe_state(state: str, *, is_unclear: bool, reason: str, storage_bytes: int, ussd_code: str) -> str:
-    """Return a message to the buyer about the state of a payment."""
+    """Return the message that tells the customer the state of a payment."""
     kind = f"unclear {state}" if is_unclear else state
     return DESCRIPTIONS[kind].format(
         size=format_size(storage_bytes), reason=reason, dial=f": dial {ussd_code}" if ussd_code else ""
@@ -78,7 +81,7 @@ def describe_state(state: str, *, is_unclear: bool, reason: str, storage_bytes: 
 
 
 def describe_gift(state: str, *, is_used: bool, storage_bytes: int) -> str:
-    """Return a message to the buyer about a gift that was paid, and perhaps refunded."""
+    """Return the message that tells the customer the state of a paid or refunded gift."""
     size = format_size(storage_bytes)
     if state == State.REFUNDED:
         outcome = (

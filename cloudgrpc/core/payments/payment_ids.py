@@ -1,11 +1,11 @@
-"""Make payment IDs from which a payment can be rebuilt after the database is lost.
+"""Generate payment IDs that allow a payment to be rebuilt if the database is lost.
 
-Campay keeps the ID of each payment, so the ID itself records who bought what. Its 32 hexadecimal digits are:
+Campay stores each payment's ID, so the ID itself records who bought what. Its 32 hexadecimal digits are:
 
-    salt (14)   mark of the buyer (10)   mark of the offer (8)
+    salt (14)   customer hash (10)   offer hash (8)
 
-A mark is a salted and truncated hash. It tells Campay nothing. The gateway finds its meaning by hashing each of its
-accounts and offers with the same salt.
+Both hashes are salted and truncated, so they reveal nothing to Campay. The gateway identifies the customer and the
+offer by hashing each of its accounts and offers with the same salt.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ OFFER_DIGITS = 8
 
 
 def written(random_digits: str, cluster_id: str, email: str, offer: Offer) -> str:
-    """Return the ID for a new payment, in which the account with this address buys this offer."""
+    """Return the ID for a new payment in which the account with this email address buys this offer."""
     salt = random_digits[:SALT_DIGITS]
     return salt + _buyer_mark(salt, cluster_id, email) + _offer_mark(salt, offer)
 
 
 def names_buyer(payment_id: str, cluster_id: str, email: str) -> bool:
-    """Return whether the ID was made for the account with this address, in this cluster."""
+    """Return whether the ID was generated for the account with this email address in this cluster."""
     salt = payment_id[:SALT_DIGITS]
     mark = payment_id[SALT_DIGITS : SALT_DIGITS + BUYER_DIGITS]
     return mark == _buyer_mark(salt, cluster_id, email)
 
 
 def names_offer(payment_id: str, offer: Offer) -> bool:
-    """Return whether the ID was made for this tier, with the same storage, duration and price."""
+    """Return whether the ID was generated for this tier, with the same storage, duration and price."""
     salt = payment_id[:SALT_DIGITS]
     mark = payment_id[SALT_DIGITS + BUYER_DIGITS :]
     return mark == _offer_mark(salt, offer)
@@ -47,7 +47,8 @@ def _buyer_mark(salt: str, cluster_id: str, email: str) -> str:
 
 def _offer_mark(salt: str, offer: Offer) -> str:
     terms = f"{salt} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}"
-    # The mark of any other purchase stays as in 0.4.0, whose payments may still have to be rebuilt.
+    # Purchases other than gifts keep the same hash as in 0.4.0, because payments from that release may still need to be
+    # rebuilt.
     return _hash(f"{terms} gift" if offer.is_gift else terms)[:OFFER_DIGITS]
 
 

@@ -1,20 +1,22 @@
-"""Define the states of a payment, and decide how a record from Campay, the payment provider, changes the state.
+"""Define payment states, and decide how a record from Campay (the payment provider) changes a payment's state.
 
-The caller applies each decision in one conditional UPDATE.
+The caller applies each decision in a single conditional UPDATE.
 
     begin ─> pending ──────────> processing ───────────────> completed ──> refunded
-                │  claimed: from     │   the record says         ▲
-                │  here on money     │   SUCCESSFUL, and fits    │  a late success still credits
+                │  claimed: from     │   a matching record       ▲
+                │  here on, money    │   says SUCCESSFUL         │  a late success is still credited
                 │  may move          ├──────────> failed ────────┤
-                │                    │   refused, or FAILED      │
+                │                    │   rejected, or FAILED     │
                 └──> cancelled       └──────────> cancelled ─────┘
                 └──> failed  (never sent)
 
-pending: The payment is recorded, and Campay was certainly not asked for the money yet.
-processing: Campay was asked to collect the money, or may have been. This is unclear until the gateway has Campay's
-reference. Meanwhile the gateway searches for the payment at Campay, and never sends it again.
+A pending payment has been recorded, but Campay has definitely not been asked to collect it yet.
 
-Only completed payments add storage. For Campay, only `judge` leads to that state. `transfers` explains the other way.
+A processing payment has been sent to Campay for collection, or may have been. It counts as unclear until the gateway
+has Campay's reference. In the meantime, the gateway searches for the payment at Campay and never resends it.
+
+Only completed payments add storage. A Campay payment can only reach that state through `judge`. See `transfers` for the
+other path.
 """
 
 from __future__ import annotations
@@ -32,10 +34,10 @@ SOMETIMES_FOR_US = 3600 * SECOND_US
 SELDOM_US = 15 * 60 * SECOND_US
 GIVE_UP_US = 72 * 3600 * SECOND_US
 
-# Campay may not list younger payments yet.
+# Campay may not list more recent payments yet.
 UNKNOWN_AFTER_US = SOMETIMES_FOR_US
 
-# If a payment is pending for longer than this, its gateway crashed before it asked Campay.
+# If a payment is pending for longer than this, its gateway crashed before sending the request to Campay.
 NEVER_SENT_US = 120 * SECOND_US
 
 CURRENCY = "XAF"
@@ -57,23 +59,23 @@ CANCELLABLE = OPEN
 
 
 class Verdict(StrEnum):
-    """The decision about a payment that follows from Campay's record of it."""
+    """What to do with a payment, based on Campay's record of it."""
 
     WAIT = "wait"
     COMPLETE = "complete"
     FAIL = "fail"
-    # The record is about another payment or another amount, so an operator must check it.
+    # The record is for a different payment or amount, so an admin must check it.
     FOREIGN = "foreign"
 
 
 @dataclass(frozen=True)
 class Expected:
-    """The values that Campay's record of a payment must have. Otherwise the record is not trusted."""
+    """The values that Campay's record of a payment must have in order to be trusted."""
 
     reference: str
     payment_id: str
     amount_xaf: int
-    # Campay's demo may record an amount of 0, whatever was requested.
+    # Campay's demo environment may record an amount of 0, regardless of what was requested.
     is_demo: bool = False
 
 
@@ -93,13 +95,13 @@ class Record:
 
 @dataclass(frozen=True)
 class Listed:
-    """A transaction in Campay's history. `payment_id`: ours, or "" if it names none. `phone` is masked."""
+    """A transaction in Campay's history. `payment_id` is our payment ID, or "" if it has none. `phone` is masked."""
 
     reference: str
     payment_id: str
     amount_xaf: int | None
     status: str
-    # The time is 0 if Campay's text for it cannot be read.
+    # 0 if Campay's timestamp can't be parsed.
     at: int = 0
     phone: str = ""
     provider: str = ""
@@ -107,9 +109,9 @@ class Listed:
 
 
 def judge(expected: Expected, record: Record) -> tuple[Verdict, reasons.Attention | None]:
-    """Decide what a record means for a payment. Return the decision, and the reason if it is FOREIGN.
+    """Return the verdict for a payment given Campay's record, plus the reason if the verdict is FOREIGN.
 
-    A record about another payment, amount or currency is never trusted, whatever its status is.
+    A record with a different payment ID, amount or currency is never trusted, whatever its status.
     """
     differs = difference(expected, record)
     if differs:
@@ -127,8 +129,8 @@ def judge(expected: Expected, record: Record) -> tuple[Verdict, reasons.Attentio
 def difference(expected: Expected, record: Record) -> reasons.Attention | None:
     """Return how a record differs from the payment, or None if it matches.
 
-    The payment's ID is what Campay keeps as `external_reference`. Campay's demo may record an amount of 0, whatever was
-    requested, so that is accepted there.
+    Campay stores our payment ID as `external_reference`. Its demo environment may record an amount of 0 regardless of
+    what was requested, so 0 is accepted in demo mode.
     """
     if record.reference != expected.reference:
         return reasons.OtherReference()
@@ -144,12 +146,13 @@ def difference(expected: Expected, record: Record) -> reasons.Attention | None:
 
 
 def wait_us(age_us: int, looks: int, often_us: int = OFTEN_US, *, has_failed: bool = False) -> int | None:
-    """Return how long the gateway waits before it asks Campay again, or None if it no longer asks automatically.
+    """Return the delay before polling Campay again, or None once automatic polling has stopped.
 
-    It asks every 5 s twelve times, then every 30 s until the payment is an hour old, then every 15 minutes until it is
-    72 hours old. Failed payments rarely succeed later, so it asks about them every 15 minutes from the start.
+    The gateway polls every 5 s for the first twelve polls, then every 30 s until the payment is an hour old, then every
+    15 minutes until it's 72 hours old. Failed payments rarely succeed later, so they're polled every 15 minutes from
+    the start.
 
-    `looks` counts the earlier questions about this payment, and `often_us` is the first, short interval.
+    `looks` is the number of times this payment has been polled so far, and `often_us` is the initial, short interval.
     """
     if age_us >= GIVE_UP_US:
         return None

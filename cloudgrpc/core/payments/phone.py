@@ -1,7 +1,8 @@
-"""Normalize phone numbers as people write them in a country, and find the operator of a number of Cameroon.
+"""Normalise phone numbers written in a country's local format, and identify a Cameroonian number's mobile network.
 
-The library phonenumbers knows each country's notations. It is imported only when a number needs it. Mobile numbers of
-Cameroon do not: the configured prefixes decide about them, so that a new range works without a new release.
+The phonenumbers library knows each country's formats, and is only imported when needed. Cameroonian mobile numbers
+don't use it. They're checked against the configured prefixes instead, so that a new number range works without a new
+release.
 """
 
 from __future__ import annotations
@@ -24,20 +25,20 @@ COUNTRY = "237"
 LOCAL_DIGITS = 9
 LOCAL = re.compile(r"6[0-9]{8}")
 
-# These separators may stand between digits. \s includes narrow and no-break spaces.
+# Separators allowed between digits. \s includes narrow and no-break spaces.
 BETWEEN = re.compile(r"[\s().\-/]+")
 
 LONGEST = 40
 
-# Both dicts have the operators' names in the protocol as keys. The values are the names that people see, and the codes
-# that buyers dial to confirm a payment.
+# Both dicts are keyed by the mobile network's name in the protocol. The first has display names, and the second has the
+# codes that customers dial to confirm a payment.
 OPERATORS = {"mtn_momo": "MTN MoMo", "orange_money": "Orange Money"}
 USSD = {"mtn_momo": "*126#", "orange_money": "#150*50#"}
 
 
 @dataclass(frozen=True)
 class Prefix:
-    """A range of prefixes of the nine-digit numbers, such as 650 to 654. `first` and `last` have the same length."""
+    """A prefix range for nine-digit numbers, such as 650 to 654. `first` and `last` have the same length."""
 
     first: str
     last: str
@@ -47,13 +48,16 @@ class Prefix:
 
 
 def normalised(typed: str, country: str = DEFAULT_COUNTRY) -> str:
-    """Return a mobile number of a country as digits with the country code, such as 254712345678. Raises: PhoneWrong."""
+    """Normalise a country's mobile number to digits with the country code, such as 254712345678.
+
+    Raises: PhoneWrong.
+    """
     if country == DEFAULT_COUNTRY:
         return _normalised_in_cameroon(typed)
     import phonenumbers
 
     number = _parsed(typed, country)
-    # Some countries, such as the United States, do not tell mobile numbers from others.
+    # Some countries, such as the United States, don't distinguish mobile numbers from landlines.
     mobile_types = (phonenumbers.PhoneNumberType.MOBILE, phonenumbers.PhoneNumberType.FIXED_LINE_OR_MOBILE)
     is_mobile = number is not None and phonenumbers.number_type(number) in mobile_types
     if number is None or not is_mobile or number.country_code != phonenumbers.country_code_for_region(country):
@@ -62,7 +66,7 @@ def normalised(typed: str, country: str = DEFAULT_COUNTRY) -> str:
 
 
 def international(typed: str, country: str) -> str:
-    """Return any phone number that was written in a country as "+254 712 345678", or "" if it is none."""
+    """Format any phone number, as written in `country`, like "+254 712 345678". Return "" if it's invalid."""
     import phonenumbers
 
     number = _parsed(typed, country)
@@ -70,14 +74,14 @@ def international(typed: str, country: str) -> str:
 
 
 def _parsed(typed: str, country: str) -> PhoneNumber | None:
-    """Return the number if it can exist. Without a country code, it is one of `country`."""
+    """Parse a number, or return None if it's invalid. `country` applies if there's no country code."""
     import phonenumbers
 
-    # The library would take letters for the keys of a phone, or drop them.
+    # The library would convert letters to keypad digits, or drop them.
     digits = BETWEEN.sub("", plain_number(typed).removeprefix("tel:"))
     if len(typed) > LONGEST or not re.fullmatch(r"\+?[0-9]+", digits):
         return None
-    # People write 00 for the plus sign, even where another prefix is dialled, as Kenya's 000.
+    # People write 00 for the plus sign even where the international prefix is different, such as 000 in Kenya.
     for notation in (digits, re.sub(r"\A00", "+", digits)):
         with suppress(phonenumbers.NumberParseException):
             number = phonenumbers.parse(notation, country)
@@ -104,9 +108,9 @@ def _normalised_in_cameroon(typed: str) -> str:
 
 
 def operator_of(phone: str, prefixes: Mapping[str, Sequence[str]]) -> str:
-    """Return the operator of a normalized number. Raises: PhoneWrong.
+    """Return the mobile network of a normalised number. Raises: PhoneWrong.
 
-    `prefixes` has for each operator the beginnings of its numbers, such as "67" and "650-654".
+    `prefixes` maps each network to its number prefixes, such as "67" and "650-654".
     """
     local = phone.removeprefix(COUNTRY)
     for operator, ranges in prefixes.items():
@@ -116,14 +120,17 @@ def operator_of(phone: str, prefixes: Mapping[str, Sequence[str]]) -> str:
 
 
 def check_operator(phone: str, expected: str, prefixes: Mapping[str, Sequence[str]]) -> None:
-    """Check that a number belongs to the operator `expected`. Raises: PhoneWrong, OperatorWrong."""
+    """Check that a number is on the `expected` mobile network. Raises: PhoneWrong, OperatorWrong."""
     right = operator_of(phone, prefixes)
     if right != expected:
         raise OperatorWrong(phone=masked(phone), right=OPERATORS[right], wrong=OPERATORS[expected])
 
 
 def prefix_of(text: str) -> Prefix:
-    """Parse "67" or "650-654". Raises: ValueError if both ends differ in length or are in the wrong order."""
+    """Parse a prefix or prefix range, such as "67" or "650-654".
+
+    Raises: ValueError if the two ends have different lengths or are in the wrong order.
+    """
     first, _, last = text.partition("-")
     last = last or first
     if len(first) != len(last) or first > last:
@@ -132,5 +139,5 @@ def prefix_of(text: str) -> Prefix:
 
 
 def masked(phone: str) -> str:
-    """Return a number with most digits hidden, such as 23767*****01. Its owner can still recognize it."""
+    """Hide most digits of a number, as in 23767*****01, leaving enough for its owner to recognise it."""
     return phone[:5] + "*" * max(0, len(phone) - 7) + phone[-2:]

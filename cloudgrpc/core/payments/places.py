@@ -1,4 +1,4 @@
-"""Check the places to pay: the operator's own numbers and tills, to which buyers send money."""
+"""Validate payment numbers: the admin's own phone numbers and tills that customers send money to."""
 
 from __future__ import annotations
 
@@ -20,24 +20,24 @@ ID_DIGITS = 12
 
 
 class Place(Struct, frozen=True):
-    """A place to pay. All four texts are shown to buyers as the operator wrote them."""
+    """A payment number. All four fields are shown to customers exactly as the admin wrote them."""
 
-    # Buyers choose by this name, such as "M-Pesa till".
+    # The label that customers choose from, such as "M-Pesa till".
     name: str
-    # This may be a phone number, a till or a bank account, so it has no fixed form.
+    # A phone number, till number or bank account number, so there is no fixed format.
     number: str
-    # The buyer's phone shows this name before it sends the money.
+    # The account holder's name, which the customer's phone shows before sending the money.
     holder: str
     instruction: str = ""
 
     @property
     def place_id(self) -> str:
-        """An ID that changes with name and number, so that no order goes to a number that its buyer never saw."""
+        """An ID derived from the name and number, so an order never goes to a number the customer didn't see."""
         return hashlib.sha256(f"{self.name}\n{self.number}".encode()).hexdigest()[:ID_DIGITS]
 
 
 def check(places: Sequence[Place]) -> None:
-    """Check a new list of places. Raises: InvalidField."""
+    """Validate a new list of payment numbers. Raises: InvalidField."""
     if len(places) > MAX_PLACES:
         raise InvalidField(field="places", reason=faults.NotInRange(minimum=0, maximum=MAX_PLACES))
     for place in places:
@@ -49,7 +49,7 @@ def check(places: Sequence[Place]) -> None:
 
 
 def _check_text(field: str, text: str, maximum: int) -> None:
-    """Check that a text of a place is one line within its limit. Only the instruction may be empty."""
+    """Check that a field is a single line within its length limit. Only the instruction may be empty."""
     is_wrong = len(text) > maximum or not is_one_line(text)
     if field == "instruction":
         if is_wrong:

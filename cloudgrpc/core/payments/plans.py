@@ -1,12 +1,12 @@
-"""Work out which storage an account's purchases with a duration give it, and until when. That is its plan.
+"""Calculate an account's plan: how much storage its time-limited purchases provide, and until when.
 
-The plan follows from the purchases that were not refunded, in their order, and from nothing else. So no order of
-renewals, refunds and restores can count a purchase twice.
+The plan depends only on the purchases that haven't been refunded, taken in order. As a result, no sequence of renewals,
+refunds and restores can count a purchase twice.
 
-    the same size again    adds to the end
-    a smaller one          begins when the larger ones end
-    a larger one           begins at once; what is left of smaller ones becomes further days, by its worth
-    a larger gift          begins at once; what is left of smaller ones follows it, whole
+    same size       extends the plan
+    smaller size    starts when the larger purchases expire
+    larger size     starts immediately; the value of time left on smaller purchases is converted to extra days
+    larger gift     starts immediately; time left on smaller purchases follows it in full
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from cloudgrpc.core.payments.transfers import PATIENCE_US
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# The owner is reminded this many days before the end.
+# How many days before expiry the owner is reminded.
 REMINDER_DAYS = (7, 1)
 
 
@@ -51,7 +51,7 @@ class Period:
 
 @dataclass(frozen=True)
 class ClaimedRenewal:
-    """A transfer for storage with a duration, which the operator has yet to confirm."""
+    """A claimed transfer for time-limited storage that the admin hasn't confirmed yet."""
 
     storage_bytes: int
     claimed_at: int
@@ -64,10 +64,11 @@ class Extension:
 
 
 def periods(purchases: Iterable[Purchase]) -> list[Period]:
-    """Return the periods in their order, also those that are over. They never overlap.
+    """Return all periods in order, including those that have ended. Periods never overlap.
 
-    Each purchase cuts off the smaller periods that have not ended, and `rests` holds their remaining time. That time
-    becomes further time of the new period by its worth, or follows it unchanged if the new purchase is a gift.
+    Each purchase cuts short any smaller periods that haven't ended, and `rests` collects their remaining time. The
+    value of that time is converted to extra time on the new period. If the new purchase is a gift, the remaining time
+    follows it unchanged instead.
     """
     found: list[Period] = []
     for new in sorted(purchases, key=lambda one: (one.granted_at, one.payment_id)):
@@ -90,17 +91,17 @@ def periods(purchases: Iterable[Purchase]) -> list[Period]:
 
 
 def current(timeline: Sequence[Period], at: int) -> Period | None:
-    """Return the last period of the largest storage that is not over. Its end is when the quota next falls."""
+    """Return the last unexpired period with the most storage. The quota next drops when that period ends."""
     left = [period for period in timeline if period.until_at > at]
     return max(left, key=lambda period: (period.storage_bytes, period.until_at), default=None)
 
 
 def extension(timeline: Sequence[Period], renewals: Sequence[ClaimedRenewal], at: int) -> Extension | None:
-    """Return the largest storage that is kept beyond its end, because a renewal waits for the operator.
+    """Return the largest extension of expired storage whose renewal is waiting for the admin, if any.
 
-    The renewal must have been claimed before that end. The extension lasts at most PATIENCE_US from the end, however
-    many claims follow, and it never gives more than the account had or has ordered. It is free: a confirmed renewal
-    gets all its days from the moment of the confirmation.
+    The renewal must have been claimed before the storage expired. The extension lasts at most `PATIENCE_US` from the
+    expiry, however many claims follow, and never provides more storage than the account had or has ordered. It's free:
+    a confirmed renewal gets its full duration, counted from the time of confirmation.
     """
     found = [
         Extension(min(period.storage_bytes, renewal.storage_bytes), period.until_at + PATIENCE_US)
@@ -112,13 +113,16 @@ def extension(timeline: Sequence[Period], renewals: Sequence[ClaimedRenewal], at
 
 
 def reminders_at(period: Period) -> list[int]:
-    """Return when to remind of the end. A short period gets no reminder in its first half."""
+    """Return the times to send expiry reminders. A short period gets no reminders in its first half."""
     return [period.until_at - days * DAY_US for days in REMINDER_DAYS if 2 * days <= period.purchase.days]
 
 
 def _worth_us(left_us: int, old: Purchase, new: Purchase) -> int:
-    """Convert time by the prices of a day. A cheaper day of a larger tier gives no more time than was left."""
-    # Prices in two currencies cannot be compared, so the time is then converted by the sizes.
+    """Convert time left on `old` to time on `new` using their daily prices.
+
+    The result never exceeds the time that was left, even if the larger tier is cheaper per day.
+    """
+    # Prices in different currencies can't be compared, so convert by storage size instead.
     if old.currency != new.currency:
         return left_us * old.storage_bytes // new.storage_bytes
     return min(left_us, left_us * old.price_xaf * new.days // (old.days * new.price_xaf))

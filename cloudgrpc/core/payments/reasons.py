@@ -1,7 +1,7 @@
-"""List why a payment can fail, and why it can wait for an operator.
+"""The reasons why a payment can fail or need an admin's attention.
 
-These are two message catalogues, as `catalogue.py` describes them. Campay states its reasons only as free text. This
-module classifies that text once, so that all other code can rely on a code.
+These are two message catalogues (see `catalogue.py`). Campay only gives its reasons as free text. This module
+classifies that text once, so that all other code can rely on a reason code.
 """
 
 import re
@@ -11,7 +11,7 @@ from cloudgrpc.errors import AmountRefused, CloudError, MobileMoneyDown, Payment
 
 
 class Failure(Entry):
-    """Why a payment failed. `reason` is in the words of Campay or of an operator."""
+    """Why a payment failed. `reason` is free text from Campay or an admin."""
 
     words = "{reason}"
     shown_in = Shown.CONSOLE
@@ -19,7 +19,7 @@ class Failure(Entry):
 
 
 class Attention(Entry):
-    """Why an operator must check a payment, or how Campay's record differs from it."""
+    """Why an admin must check a payment, or how Campay's record differs from the payment."""
 
     shown_in = Shown.CONSOLE
 
@@ -46,7 +46,7 @@ class Failed(Failure):
 
 
 class Closed(Failure):
-    """An operator closed the payment, so money may have moved."""
+    """An admin closed the payment, so money may have been transferred."""
 
     code = "closed"
     page_words = ("Closed by an admin: {reason}",)
@@ -184,19 +184,19 @@ class OtherAmount(BrokenAmount):
     found_xaf: int
 
 
-# These patterns recognise the reasons that Campay is known to give. No other code reads Campay's words.
+# Patterns for the reasons that Campay is known to give. No other code interprets Campay's text.
 CAMPAY_SAYS = {
     NoMoney: re.compile(r"insufficient (balance|funds)|not.enough.funds|low.balance", re.IGNORECASE),
     Declined: re.compile(r"payer declined|approval.rejected", re.IGNORECASE),
     Unconfirmed: re.compile(r"^(expired)?$", re.IGNORECASE),
 }
 
-# Each of these errors of a request to collect money has a failure of its own.
+# Errors from a collection request that have their own failure type.
 REFUSALS = {MobileMoneyDown: Unreached, PaymentThrottled: Throttled, PhoneWrong: BadPhone, AmountRefused: BadAmount}
 
 
 def reported(reason: str, otherwise: type[Failure] = Failed) -> Failure:
-    """Return the failure for the reason that Campay gives. An unknown reason becomes a failure of type `otherwise`."""
+    """Convert Campay's reason text to a failure. An unknown reason becomes a failure of type `otherwise`."""
     for failure_type, pattern in CAMPAY_SAYS.items():
         if pattern.search(reason):
             return failure_type(reason=reason)
@@ -204,7 +204,7 @@ def reported(reason: str, otherwise: type[Failure] = Failed) -> Failure:
 
 
 def of_refusal(error: CloudError) -> Failure:
-    """Return the failure for an error with which the request to collect the money ended."""
+    """Convert the error from a collection request to a failure."""
     reason = str(error.facts.get("reason", error))
     if failure_type := REFUSALS.get(type(error)):
         return failure_type(reason=reason)

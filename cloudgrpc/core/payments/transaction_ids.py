@@ -1,7 +1,7 @@
-"""Find the transaction ID in what a buyer types or pastes, and give it a canonical form.
+"""Extract the transaction ID from text that a customer types or pastes, and normalise it.
 
-A mobile operator names each transfer by an ID, which stands in the payer's SMS and in the payee's statement. Two IDs
-are the same if their keys are equal. Nothing but the ID is taken from an SMS, because anybody can forge one.
+Mobile networks give each transfer an ID, which appears in the payer's SMS and in the payee's statement. Two IDs are the
+same if their keys are equal. Only the ID is taken from an SMS, because anyone can forge a message.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ SHORTEST_KNOWN_LETTERS = 8
 MIN_KEY_LETTERS = 6
 MAX_ID_LETTERS = 40
 
-# People type an ID in groups of at most this many characters.
+# The maximum group size when people type an ID with spaces.
 MAX_GROUP_LETTERS = 4
 
-# This is the length of a message of six SMS.
+# The length of a six-part SMS.
 MAX_TEXT_LETTERS = 1000
 
 # People confuse these letters with digits, so a variant of a used ID could otherwise pass for a new one.
@@ -33,24 +33,24 @@ LOOKALIKES = str.maketrans("OI", "01")
 # An ID consists of letters and digits. Single dots, hyphens or underscores may join its parts.
 ID = r"[A-Z0-9]+(?:[._-][A-Z0-9]+)*"
 
-# Networks omit the space after a full stop. So in a sentence, a dot joins only a part that begins like a number, and
-# none to Orange's form or to a long number.
+# Networks omit the space after a full stop. So within a sentence, a dot only joins on a part that starts like a number,
+# and never extends an Orange ID or a long number.
 ID_IN_SENTENCE = (
     r"(?>[A-Z]{2}[0-9]{6}\.[0-9]{4}\.(?:[0-9]{7,12}|[A-Z0-9]{6})|[0-9]{9,40}(?=\.)"
     r"|[A-Z0-9]{1,40}(?:(?:[_-]|\.(?=[A-Z]?[0-9]))[A-Z0-9]{1,40}){0,5})"
 )
 
-# The IDs of M-Pesa and Wave are drawn from letters and digits, so some have no digit.
+# M-Pesa and Wave IDs are drawn from both letters and digits, so some happen to have no digits.
 MPESA_LETTERS = re.compile(r"(?!TRANSACTION|SUCCESSFUL)[A-Z]{10,11}")
 WAVE_LETTERS = re.compile(r"T[A-Z]{16}")
 
-# The next patterns find an ID by the words beside it, in capital letters without accents.
+# The following patterns find an ID by the words next to it. They match upper-case text without accents.
 _AFTER_LABEL = rf"(?:[\s.:#]+|(?=[0-9]{{9}}))({ID_IN_SENTENCE})"
 
-# After a payment to another network, Airtel Kenya also names the ID that the payee sees.
+# For a payment to another network, Airtel Kenya also gives the ID that the payee sees.
 RECEIVERS_ID = re.compile(rf"\b(?:RECEIVING\s+(?:TXN\s+ID|TID)|M-?PESA\s+ID){_AFTER_LABEL}")
 
-# The most reliable pattern is first.
+# Ordered from most to least reliable.
 LABELLED_IDS = (
     # M-Pesa: "SGH7K2LM9P Confirmed. Ksh100.00 sent to …". Airtel Kenya: "X4HEY21MH7L. Ksh 100 sent to …".
     re.compile(rf"\b({ID_IN_SENTENCE})(?:\s+(?:CONFIRMED|CONFIRME|IMETHIBITISHWA)\b|(?<=^\w{{11}})\.\s+KSH)"),
@@ -60,7 +60,7 @@ LABELLED_IDS = (
     re.compile(
         rf"\b(?:ID|IDENTIFIANT|NO|NUMERO)(?:\s+DE)?(?:\s+LA)?\s+TRANS(?:ACTION)?(?:\s+FINANCIERE)?{_AFTER_LABEL}"
     ),
-    # Wave ends with its ID, after "Avec WDF".
+    # Wave messages end with the ID, after "Avec WDF".
     re.compile(rf"\b(?:ID|WDF){_AFTER_LABEL}"),
     # A reference may also be the payer's own note, so it counts only if nothing better is found.
     re.compile(rf"\b(?:REF|REFERENCE|TRANSACTION|KUMBUKUMBU(?:\s+NO)?){_AFTER_LABEL}"),
@@ -71,21 +71,21 @@ AMOUNT = re.compile(r"[A-Z]{1,4}[0-9]{1,7}(\.[0-9]{1,2})?|[0-9.]+[A-Z]{1,4}")
 
 
 def key(text: str) -> str:
-    """Return the form in which IDs are compared.
+    """Normalise an ID to the key used for comparisons.
 
-    It ignores case, spaces, punctuation and lookalikes, and the leading zeros that spreadsheets drop.
+    The key ignores case, spaces, punctuation, lookalike characters and leading zeros (which spreadsheets drop).
     """
     letters_and_digits = re.sub(r"[^A-Z0-9]", "", _plain(text))
     return letters_and_digits.translate(LOOKALIKES).lstrip("0")
 
 
 def overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> dict[str, str]:
-    """Return for each claimed key a used one that it contains or is a part of. Claimed keys without one are left out.
+    """Map each claimed key to a used key that it contains or is part of, omitting keys with no overlap.
 
-    A search in a statement finds a transaction by a part of its ID too. So a buyer could be credited twice for one
-    transfer, if she left out a letter the second time. Two real IDs can overlap as well, so this is only a warning.
+    Searching a statement for part of an ID also finds the transaction, so a customer could be credited twice for one
+    transfer by leaving out a character the second time. Two real IDs can also overlap, so this is only a warning.
     """
-    # One search in all used keys is much faster than one in each. No key contains a space.
+    # Searching one joined string is much faster than searching each used key. Keys never contain spaces.
     all_used = f" {' '.join(used_keys)} "
     found = {}
     for claimed_key in claimed_keys:
@@ -99,7 +99,7 @@ def overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> dict[
 
 
 def _parts(whole_key: str) -> Iterator[str]:
-    """Yield every part of a key that is long enough to be a key itself."""
+    """Yield every substring of a key that is long enough to be a key itself."""
     for start in range(len(whole_key)):
         for end in range(start + MIN_KEY_LETTERS, len(whole_key) + 1):
             yield whole_key[start:end]
@@ -110,15 +110,16 @@ def has_usable_length(transaction_id: str) -> bool:
 
 
 def possible_ids(text: str) -> list[str]:
-    """Return the words of a text that have the shape of an ID. Plain words and one-time codes do not."""
+    """Return the words in the text that look like IDs, excluding ordinary words and one-time codes."""
     words = re.findall(ID_IN_SENTENCE, _plain(text))
     return [word for word in words if len(word) >= SHORTEST_KNOWN_LETTERS and _is_plausible(word, text)]
 
 
 def extract_all(text: str) -> list[str]:
-    """Return in capital letters the ID that a buyer has typed, or that stands in a pasted SMS.
+    """Return the upper-case IDs in text that a customer typed, or in an SMS that they pasted.
 
-    A payment to another network may have two: first the payee's, and then the payer's.
+    There is normally one ID. A payment to another network may have two: the payee's, followed by the payer's.
+
     Raises: TransactionIdUnclear if the text has no ID, or several that are equally likely.
     """
     if len(text) > MAX_TEXT_LETTERS:
@@ -134,7 +135,7 @@ def extract_all(text: str) -> list[str]:
 
 
 def _plain(text: str) -> str:
-    """Return a text in capital letters, without accents and without invisible characters such as direction marks."""
+    """Convert text to upper case, and remove accents and invisible characters such as direction marks."""
     if text.isascii():
         return text.upper()
     decomposed = unicodedata.normalize("NFKD", text).upper()
@@ -142,7 +143,7 @@ def _plain(text: str) -> str:
 
 
 def _labelled_ids(plain: str, text: str) -> list[str]:
-    """Return the IDs that the most reliable of the matching patterns finds."""
+    """Return the IDs found by the most reliable pattern that matches."""
     for pattern in LABELLED_IDS:
         found = [candidate for candidate in pattern.findall(plain) if _is_plausible(candidate, text)]
         if found:
@@ -151,15 +152,15 @@ def _labelled_ids(plain: str, text: str) -> list[str]:
 
 
 def _typed_id(plain: str) -> list[str]:
-    """Return the whole text as one ID, if it is an ID that was typed with or without spaces."""
+    """Return the whole text as a single ID, if it's an ID typed with or without spaces."""
     groups = plain.strip().rstrip(".").split()
     # A phone selects "17650000321.Nouveau" as one word.
     joined = re.sub(r"(?<=[0-9]{5})\.[A-Z]+$", "", "".join(groups))
     if _is_of_letters(joined):
-        # Unlike the words of a sentence, the groups of an ID have one length. Only the last may be shorter.
+        # Unlike words in a sentence, the groups in an ID are all the same length, except that the last may be shorter.
         is_grouped = groups == textwrap.wrap(joined, len(groups[0])) and len(groups[0]) <= MAX_GROUP_LETTERS
         return [joined] if len(groups) == 1 or is_grouped else []
-    # Few groups of another ID lack a digit. More or longer words make a sentence.
+    # In any other ID, few groups are all letters. If there are more such words, or longer ones, this is a sentence.
     words = [group for group in groups if group.isalpha()]
     is_sentence = len(words) > 2 or any(len(word) > MAX_GROUP_LETTERS for word in words)
     if is_sentence or not re.fullmatch(ID, joined) or not _is_code(joined):
@@ -168,21 +169,21 @@ def _typed_id(plain: str) -> list[str]:
 
 
 def _unlabelled_ids(plain: str, text: str) -> list[str]:
-    """Return the words that look like IDs. A bare number could as well be a phone number or a balance."""
+    """Return the words that look like IDs. Bare numbers are skipped: they could be phone numbers or balances."""
     words = [word for word in re.findall(ID_IN_SENTENCE, plain) if _is_plausible(word, text)]
     if text.isupper() or re.search("[0-9]", plain):
-        # An SMS has names in capital letters, which can be as long as M-Pesa's IDs.
+        # An SMS contains upper-case names, which can be the same length as an M-Pesa ID.
         words = [word for word in words if not MPESA_LETTERS.fullmatch(word)]
     return [word for word in words if re.search("[A-Z]", word) and not AMOUNT.fullmatch(word)]
 
 
 def _is_plausible(candidate: str, text: str) -> bool:
-    """Return whether a word of a text could be an ID. One of letters alone must be written in capitals."""
+    """Return whether a word in the text could be an ID. An ID with only letters must be in upper case."""
     return _is_code(candidate) or (_is_of_letters(candidate) and candidate in text)
 
 
 def _is_code(candidate: str) -> bool:
-    """Return whether a digit, or Wave's beginning "T_", shows that this is no plain word."""
+    """Return whether a digit or Wave's "T_" prefix shows that this isn't an ordinary word."""
     return re.search(r"[0-9]|^T_", candidate) is not None and has_usable_length(candidate)
 
 

@@ -1,15 +1,16 @@
-"""Decide about transfers, which are payments that a buyer sends to the operator's own number.
+"""Rules for transfers: payments that a customer sends directly to the admin's payment number.
 
-No provider reports a transfer. The buyer claims it by its transaction ID, and the operator compares that claim with
-the statement of the account. A transfer uses the states of `payment_states`:
+No payment provider reports a transfer. Instead, the customer claims it with its transaction ID, and the admin checks
+the claim against their account statement. Transfers use the states in `payment_states`:
 
     order ─> pending ──claim──> processing ──confirm──> completed ──> refunded
                 │                 ▲     │
-                │           claim │     │ refuse, cancel
+                │           claim │     │ reject, cancel
                 │                 │     ▼
-                └─expire, cancel─> failed or cancelled   (the operator may still confirm its claim)
+                └─expire, cancel─> failed or cancelled   (the admin can still confirm its claim)
 
-Anybody can make a false claim. So an open transfer reserves no storage, and all that a claim postpones is bounded.
+Anyone can make a false claim, so an open transfer doesn't reserve storage, and a claim can only postpone things for a
+limited time.
 """
 
 from __future__ import annotations
@@ -22,28 +23,28 @@ from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import AmountDiffers, CannotProrate
 
-# An order without a claim is cancelled after this time.
+# How long an unclaimed order stays open before it's cancelled.
 ORDER_US = 7 * DAY_US
 
-# An order keeps its price, so it cannot be claimed for ever.
+# An order keeps its original price, so it can only be claimed for a limited time.
 CLAIMABLE_US = 30 * DAY_US
 
-# An open claim postpones the end of a plan, or a deletion, by at most this time. It covers a long weekend or a trip.
+# The longest that an open claim can postpone a plan's expiry or a deletion. Enough to cover a long weekend or a trip.
 PATIENCE_US = 7 * DAY_US
 
 MAX_OPEN_CLAIMS = 3
 CLAIMS_PER_DAY = 10
 
-# No tier lasts longer.
+# The maximum duration of a tier.
 MAX_DAYS = 3660
 
 
 class Difference(StrEnum):
-    """What the operator decides if another amount has arrived than the order asked for."""
+    """How the admin handles a received amount that differs from the amount ordered."""
 
-    # The buyer gets what was ordered. The operator waives what is missing, or sends back what is too much.
+    # The customer gets what they ordered. The admin waives any shortfall or refunds any excess.
     AS_ORDERED = "as_ordered"
-    # The buyer gets the ordered storage for as many days as the money pays for.
+    # The customer gets the storage they ordered, for as many days as the money covers.
     PRORATE = "prorate"
 
 
@@ -56,7 +57,7 @@ class Sale:
     days: int
 
 
-# These messages tell the buyer the state of a transfer. The other states read as for any payment.
+# Transfer status messages for the customer. Other states use the same messages as any other payment.
 DESCRIPTIONS: dict[str, str] = {
     State.PENDING: "Send {amount} to {place}, then submit the transaction ID.",
     State.PROCESSING: "{transaction} is waiting for an admin to review it. Don't pay again.",
@@ -66,7 +67,9 @@ DESCRIPTIONS: dict[str, str] = {
 
 
 def sale_for(ordered: Sale, received_amount: int, difference: str, currency: str) -> Sale:
-    """Return what is sold for the money that has arrived. `difference` is a `Difference`, or "" if none was chosen.
+    """Return the terms of the sale for the amount that was received.
+
+    `difference` is a `Difference`, or "" if none was chosen.
 
     Raises: AmountDiffers, CannotProrate.
     """
@@ -77,7 +80,7 @@ def sale_for(ordered: Sale, received_amount: int, difference: str, currency: str
     if difference != Difference.PRORATE:
         raise AmountDiffers(received=received_amount, expected=ordered.amount, currency=currency)
 
-    # Storage without an end has 0 days, and so cannot be prorated either.
+    # Storage that never expires has 0 days, so it can't be prorated either.
     days = ordered.days * received_amount // ordered.amount
     if not 1 <= days <= MAX_DAYS or received_amount > MAX_PRICE_XAF:
         raise CannotProrate

@@ -1,4 +1,4 @@
-"""Write and read the codes of vouchers. They have 80 bits, and no letters that look like others."""
+"""Generate and parse voucher codes. A code has 80 bits and avoids characters that are easily confused."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ LETTERS = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 LENGTH = 16
 GROUP = 4
 
-# Operators name a voucher by this many characters of its digest.
+# The length of the digest prefix that admins use to identify a voucher.
 ID_LENGTH = 12
 
-# A gift's link ends in its code. Browsers send no fragment, so no log, proxy or preview of a chat gets the code.
+# A gift link has its code in the URL fragment. Browsers don't send the fragment, so the code never reaches a log, proxy
+# or chat preview.
 GIFT_PATH = "/gift#"
 
 _MISREAD = str.maketrans("OIL", "011")
@@ -25,13 +26,13 @@ def written(random_bytes: bytes) -> str:
 
 
 def of_gift(key: bytes, purchase_id: str) -> str:
-    """Return the code of the gift that this payment bought. Only the holder of the key can compute it."""
+    """Return the code for the gift that this payment bought. It can't be computed without `key`."""
     return written(hmac.digest(key, f"gift:{purchase_id}".encode(), "sha256"))
 
 
 def digest(typed: str) -> str:
-    """Return the digest under which a code is stored. Case, spaces and dashes do not matter."""
-    # People also paste the whole link of a gift.
+    """Return the digest that a code is stored under, ignoring case, spaces and dashes."""
+    # People sometimes paste the whole gift link.
     code = typed.rpartition(GIFT_PATH)[2]
     letters = "".join(filter(str.isalnum, unicodedata.normalize("NFKC", code[:200]))).upper().translate(_MISREAD)
     return hashlib.sha256(letters.encode()).hexdigest()

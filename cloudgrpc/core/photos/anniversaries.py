@@ -1,7 +1,7 @@
-"""Decide which days of earlier years count as "this day", and which photos were taken on a day.
+"""Decide which days in earlier years count as "this day", and which photos were taken on a given day.
 
-No time zone takes part. The date of a photo is what its camera's clock showed (see `core.photos.dates`), and today is
-the date on the wall of the person who looks.
+Time zones play no part in this. A photo's date is what the camera's clock showed (see `core.photos.dates`), and today
+is the viewer's local date.
 """
 
 from __future__ import annotations
@@ -15,9 +15,9 @@ _EPOCH = date(1970, 1, 1)
 
 
 def earlier_days(today: date, first_year: int, last_year: int) -> list[date]:
-    """Return the days from `first_year` to `last_year` that have their anniversary today, the latest first.
+    """Return the days from `first_year` to `last_year` whose anniversary is today, most recent first.
 
-    In a year without 29 February, that day has its anniversary on 28 February.
+    In non-leap years, the anniversary of 29 February falls on 28 February.
     """
     is_leap_day = (today.month, today.day) == (2, 29)
     replaces_leap_day = (today.month, today.day) == (2, 28) and not calendar.isleap(today.year)
@@ -31,7 +31,7 @@ def earlier_days(today: date, first_year: int, last_year: int) -> list[date]:
 
 
 def span_of(day: date) -> tuple[int, int]:
-    """Return the first moment of a day and that of the next day, in microseconds as the dates of photos are."""
+    """Return the start of a day and the start of the next day, in microseconds like photo dates."""
     first_at = (day - _EPOCH).days * DAY_US
     return first_at, first_at + DAY_US
 

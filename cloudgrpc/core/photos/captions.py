@@ -1,4 +1,4 @@
-"""Define a photo's caption, and bring one from another service into the form that is stored."""
+"""Define photo captions, and normalise captions imported from other services."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from cloudgrpc.core.photos.search import search_key
 from cloudgrpc.text.letters import as_seen, is_showable, plain_text
 
-# Captions take no quota, so these limits bound what one photo adds to the database.
+# Captions don't count towards the quota, so these limits cap how much one photo adds to the database.
 MAX_TEXT_BYTES = 2000
 MAX_PEOPLE_BYTES = 1000
 
@@ -16,19 +16,19 @@ MAX_PER_CALL = 100
 
 @dataclass(frozen=True)
 class Caption:
-    """The words under a photo, and the names of the people in it."""
+    """A photo's caption text and the names of the people in it."""
 
     text: str = ""
     people: tuple[str, ...] = ()
 
     def cleaned(self) -> Caption:
-        """Cut the caption to the limits and drop control characters. An odd caption must not stop an import."""
+        """Truncate the caption and strip control characters, so that an unusual caption can't stop an import."""
         names = "\n".join(" ".join(name.split()) for name in self.people)
         people = filter(None, _clean(names, MAX_PEOPLE_BYTES).splitlines())
         return Caption(_clean(self.text, MAX_TEXT_BYTES), tuple(dict.fromkeys(people)))
 
     def joined(self, other: Caption) -> Caption:
-        """Return a caption with the texts and the people of both."""
+        """Return a caption that combines the text and people from both captions."""
         people = (*self.people, *other.people)
         if other.text in self.text:
             return Caption(self.text, people)
@@ -37,7 +37,7 @@ class Caption:
         return Caption(f"{self.text}\n{other.text}", people)
 
     def key(self) -> str:
-        """Return the text that a search reads. It is cut again, because folding makes some characters much longer."""
+        """Return the searchable text, truncated again because folding makes some characters much longer."""
         return _cut(search_key(" ".join([*self.people, self.text])), 2 * MAX_TEXT_BYTES)
 
 

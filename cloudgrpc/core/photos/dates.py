@@ -1,7 +1,7 @@
 """Find the best date for a picture or video.
 
-A date is what the camera's clock showed, counted in microseconds as if that were UTC. So an evening's photos stay on
-their day wherever they are looked at. Times that really are UTC are moved into the owner's zone.
+A date is the time that the camera's clock showed, stored in microseconds as if it were UTC. This keeps an evening's
+photos on the right day wherever they're viewed. Times that really are in UTC are converted to the owner's time zone.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-# Clocks that were never set show these days: the beginning of time for MP4, Unix and FAT.
+# The days shown by clocks that were never set: the MP4, Unix and FAT epochs.
 UNSET_DAYS = frozenset({-24107, -1, 0, 3652})
 
-# Dates go back to 1900, for scans that somebody has dated.
+# Allow dates back to 1900, for scans that someone has dated manually.
 EARLIEST_US = -25567 * DAY_US
 
-# No time zone is further from UTC than this.
+# An upper bound on any time zone's offset from UTC.
 ZONES_US = 15 * 3600 * 1_000_000
 
 AHEAD_US = 2 * DAY_US
@@ -31,18 +31,18 @@ _TIME = r"(?:\D{0,4}?([01]\d|2[0-3])[-_.:h]?([0-5]\d)[-_.:m]?([0-5]\d)|(?![0-9a-
 # IMG-20240315-WA0007, IMG_20240315_183012, PXL_20240315_183012345, WhatsApp Image 2024-03-15 at 18.30.12
 _YEAR_FIRST = re.compile(rf"(?<![0-9a-f])((?:19|20)\d\d)([-_.]?)(\d\d)\2(\d\d){_TIME}", re.ASCII)
 
-# This matches a name such as "scan 14-02-2019".
+# Matches names such as "scan 14-02-2019".
 _DAY_FIRST = re.compile(rf"(?<!\d)(\d\d?)([-_.])(\d\d)\2((?:19|20)\d\d){_TIME}", re.ASCII)
 
-# This matches the milliseconds in a name such as FB_IMG_1589025600000, from the year 2008 on.
+# Matches the millisecond timestamp in names such as FB_IMG_1589025600000, from 2008 onwards.
 _UNIX_MS = re.compile(r"(?<![0-9a-f])1[2-9]\d{11}(?![0-9a-f])", re.ASCII)
 
 
 def by_name(name: str, modified_ns: int | None, stored_at: int, zone: tzinfo) -> int:
-    """Return the date of a file whose content has none: from its name, its time of change, or when it was stored.
+    """Date a file whose content has no date, using its name, modification time or upload time.
 
-    A date in the name wins. If the name has only the day, and the file was changed on that day, the time of change
-    supplies the hour. `stored_at` is the time of the upload, and dates far beyond it are ignored.
+    A date in the name takes priority. If the name has no time of day and the file was modified on that day, the
+    modification time is used. `stored_at` is the upload time; dates long after it are ignored.
     """
     modified_at = local(None if modified_ns is None else modified_ns // 1000, stored_at, zone)
     named_at, has_time = _in_name(name, stored_at, zone)
@@ -54,10 +54,10 @@ def by_name(name: str, modified_ns: int | None, stored_at: int, zone: tzinfo) ->
 
 
 def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) -> int | None:
-    """Return the first of the dates in a file that can be right. Those that end in "Z" are UTC.
+    """Return the first plausible date from a file's tags, or None. Dates that end in "Z" are in UTC.
 
-    `written` are the dates in the file's tags, the most trusted first. A date cannot be right if an unset clock would
-    show it, or if it lies days after `stored_at`, the time of the upload. Return None if no date remains.
+    `written` lists the dates from the tags, most trusted first. A date is implausible if an unset clock would show it,
+    or if it's days later than `stored_at`, the upload time.
     """
     for one in written:
         found = _IN_CONTENT.match(one)
@@ -66,7 +66,7 @@ def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) 
             continue
         if not one.endswith("Z"):
             return taken_at
-        # The time in the name is preferred, because it is the local time even if the photo was taken abroad.
+        # Prefer the time in the name, because it's the local time even if the photo was taken abroad.
         named_at, has_time = _in_name(name, stored_at, zone)
         is_named = named_at is not None and has_time and abs(named_at - taken_at) <= ZONES_US
         return named_at if is_named else _in_zone(taken_at, zone)
@@ -74,12 +74,12 @@ def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) 
 
 
 def local(utc_at: int | None, stored_at: int, zone: tzinfo) -> int | None:
-    """Return what a clock in the zone showed at a moment, or None if the moment cannot be a photo's."""
+    """Convert a UTC timestamp to local time in `zone`, or return None if it's implausible for a photo."""
     return None if (at := _plausible(utc_at, stored_at)) is None else _in_zone(at, zone)
 
 
 def text(at: int) -> str:
-    """Return a date as ISO 8601 without a zone."""
+    """Format a date as ISO 8601 without a time zone."""
     return (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=at)).strftime("%Y-%m-%dT%H:%M:%S")
 
 
@@ -89,7 +89,7 @@ def _in_zone(utc_at: int, zone: tzinfo) -> int:
 
 
 def _in_name(name: str, stored_at: int, zone: tzinfo) -> tuple[int | None, bool]:
-    """Return the date in a name, and whether it has a time."""
+    """Return the date in a file name, and whether it includes a time."""
     for at, has_time, is_utc in _named(name):
         if (found := local(at, stored_at, zone if is_utc else UTC)) is not None:
             return found, has_time
@@ -97,7 +97,7 @@ def _in_name(name: str, stored_at: int, zone: tzinfo) -> tuple[int | None, bool]
 
 
 def _named(name: str) -> Iterator[tuple[int | None, bool, bool]]:
-    """Yield what a name may mean, whether that has a time, and whether it is UTC, as the names of Pixel phones are."""
+    """Yield (date, has time, is UTC) for each possible date in a file name. Pixel phones use UTC in names."""
     for year, _, month, day, *time in _YEAR_FIRST.findall(name):
         yield _moment(year, month, day, *time), any(time), name.startswith("PXL_")
     for day, _, month, year, *time in _DAY_FIRST.findall(name):
@@ -107,7 +107,7 @@ def _named(name: str) -> Iterator[tuple[int | None, bool, bool]]:
 
 
 def _moment(*fields: str | None) -> int | None:
-    """Return the date with these numbers, from year to second. Without an hour, it is at noon."""
+    """Build a timestamp from fields ordered from year to second, defaulting to noon if there's no hour."""
     year, month, day, hour, minute, second = (int(one or 0) for one in fields)
     hour = hour if fields[3] else 12
     try:

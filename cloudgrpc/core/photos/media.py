@@ -10,28 +10,28 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 
 Size = Literal["thumbnail", "preview"]
 
-# Thumbnails and previews have this type, which browsers, apps and messengers all show.
+# The MIME type of thumbnails and previews. Browsers, apps and messengers can all display it.
 MIME_TYPE = "image/jpeg"
 
 SIGNATURE = b"\xff\xd8\xff"
-# Thumbnail and preview are chunks of their version, at these positions before its content. So they are repaired,
-# copied, encrypted and collected with it.
+# The thumbnail and preview are stored as chunks of the file version, at these positions before its content. This way
+# they're repaired, copied, encrypted and garbage-collected along with it.
 POSITIONS: dict[Size, int] = {"thumbnail": -1, "preview": -2}
 
-# At this size, a phone's screen of 32 tiles stays under 300 kB.
+# Keeps a phone screen of 32 thumbnails under 300 kB.
 THUMBNAIL_BYTES = 9_000
 
 PREVIEW_BYTES = 150_000
 
-# This is one block of a disk.
+# One disk block.
 MIN_BUDGET_BYTES = 4_096
 
-# How many chunks are read from the beginning and from the end of a file. A video's index is at one of them.
+# The number of chunks to read from the start and from the end of a file. A video's index can be at either end.
 CHUNKS_READ = {"picture": (15, 1), "pdf": (12, 4), "video": (2, 3)}
 
 _GROUPS = {"image": "picture", "video": "video"}
 _DRAWINGS = ("svg", "ico", "psd")
-# The kinds of files, by ending and by MIME type. The page has the same tables.
+# File kinds by extension and by MIME type. The web app has the same tables.
 ENDINGS = {
     ending: _GROUPS[group]
     for ending, mime_type in BY_ENDING.items()
@@ -39,13 +39,13 @@ ENDINGS = {
     if (group := mime_type.partition("/")[0]) in _GROUPS
 } | {"pdf": "pdf"}
 
-# The type of these two endings is left out, because files of TypeScript may have it, too.
+# Leave out the MIME type for these two extensions, because TypeScript files can have it too.
 TYPES = {BY_ENDING[ending]: kind for ending, kind in ENDINGS.items() if ending not in {"mts", "m2ts"}}
 
 
 @dataclass(slots=True)
 class MediaInfo:
-    """What is known about a picture, video or PDF. The table `Media` explains the fields."""
+    """Metadata for a picture, video or PDF. See the `Media` table for the fields."""
 
     kind: str
     state: str
@@ -57,13 +57,13 @@ class MediaInfo:
 
     @property
     def has_tile(self) -> bool:
-        """Whether a gallery shows it."""
+        """Whether the file appears in a gallery."""
         return self.kind != "pdf" and self.state in {"waiting", "ready"}
 
 
 def kind_of(name: str, mime_type: str) -> str:
-    """Return "picture", "video" or "pdf" by the MIME type or else the name, and "" for other files."""
-    # These are macOS's attributes of another file, and TypeScript's declarations.
+    """Return "picture", "video" or "pdf" based on the MIME type, then the name. Return "" for other files."""
+    # Skip macOS attribute files and TypeScript declaration files.
     if name.startswith("._") or name.endswith(".d.mts"):
         return ""
     _, dot, ending = name.rpartition(".")
@@ -71,14 +71,17 @@ def kind_of(name: str, mime_type: str) -> str:
 
 
 def budgets(size_bytes: int) -> tuple[int, int]:
-    """Return the bytes that thumbnail and preview may have. No quota counts them, so their file's size does."""
+    """Return the maximum thumbnail and preview sizes in bytes.
+
+    They don't count towards any quota, so the size of the original file limits them instead.
+    """
     total = max(size_bytes, MIN_BUDGET_BYTES)
     thumbnail = min(THUMBNAIL_BYTES, total // 2)
     return thumbnail, min(PREVIEW_BYTES, total - thumbnail)
 
 
 def parts(kind: str, size_bytes: int) -> list[tuple[int, int]]:
-    """Return offset and length of the parts of a file that its decoder gets."""
+    """Return the offset and length of each part of a file that's passed to the decoder."""
     first, last = CHUNKS_READ[kind]
     tail = (chunk_count(size_bytes) - last) * CHUNK_BYTES
     if tail <= first * CHUNK_BYTES:

@@ -1,8 +1,8 @@
-"""Find the bytes of a picture or video that may say where it was taken, and what to send in their place.
+"""Find the bytes of a photo or video that may reveal its location, and what to replace them with.
 
-Only the structure of a file is read, and nothing is decoded. What is needed to show the file stays, and all else is
-blanked, because makers put the position in many places. Every byte keeps its offset, so ranges stay simple, and so do
-the tables within a video.
+Only the file's structure is parsed; nothing is decoded. Manufacturers store the location in many different places, so
+we keep what's needed to display the file and blank out everything else. Every byte keeps its offset, which keeps range
+requests and a video's internal tables simple.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from cloudgrpc.core.photos.media import kind_of
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    # This function takes an offset and a length. It returns fewer bytes at the end of the file.
+    # Takes an offset and a length. Returns fewer bytes at the end of the file.
     ReadAt = Callable[[int, int], Awaitable[bytes]]
 
-# The reads are limited, so that a crafted file cannot keep the gateway busy.
+# Limits that stop a crafted file from tying up the gateway.
 MAX_READS = 20_000
 
 MAX_BLANKS = 500
 
-# This many tags of one directory of EXIF are read.
+# The maximum number of tags read from one EXIF directory.
 MAX_TAGS = 200
 
 WINDOW_BYTES = 256 << 10
 TABLE_BYTES = 1 << 20
 
-# This finds the next marker within compressed data.
+# Matches the next marker in compressed image data.
 _JPEG_MARKER = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]")
 
-# Of the segments for applications, only these are kept.
+# The only application segments that are kept.
 _JPEG_KEPT = (b"\xe0JFIF\0", b"\xe2ICC_PROFILE\0", b"\xeeAdobe")
 
 _JPEG_IMAGE = frozenset({*range(0xC0, 0xD0), *range(0xDA, 0xE0)})
@@ -50,7 +50,7 @@ _BOXES_KEPT = {
     b"trak": b"tkhd edts tref tapt".split(),
     b"mdia": b"mdhd hdlr minf elng".split(),
 }
-# Other formats that can hold a position: TIFF and most raw formats, Matroska, AVI, JPEG XL, old QuickTime.
+# Other formats that can contain a location: TIFF and most raw formats, Matroska, AVI, JPEG XL, old QuickTime.
 _OTHERS = re.compile(rb"II[*RU]|MM\0[*+]|FUJIFILM|\x1aE\xdf\xa3|RIFF....AVI |....(?:JXL |moov|mdat|wide)", re.DOTALL)
 _EXIF = b"Exif\0\0"
 _ORIENTATION = 0x0112
@@ -59,12 +59,12 @@ _TAKEN = 0x9003
 
 
 class Uncleanable(Exception):
-    """The file may hold a position that cannot be found, because its format is unknown or it is damaged."""
+    """The file may contain a location that can't be found because the file is damaged or its format is unknown."""
 
 
 @dataclass(frozen=True)
 class Blank:
-    """Bytes to replace with `head` and then zeros."""
+    """A byte range to overwrite with `head`, padded with zeros."""
 
     start: int
     stop: int
@@ -73,13 +73,16 @@ class Blank:
 
 @dataclass
 class Cleaning:
-    """How a copy differs from its file. It may be shorter: cameras append videos and further pictures."""
+    """The edits that strip a file's location.
+
+    The stripped copy may be shorter than the original, because cameras append videos and extra images.
+    """
 
     size_bytes: int
     blanks: list[Blank] = field(default_factory=list)
 
     def apply(self, offset: int, data: bytes | memoryview) -> bytes | memoryview:
-        """Return the copy's bytes for those of the file that begin at `offset`."""
+        """Apply the edits to `data`, the part of the original file that starts at `offset`."""
         end = offset + len(data)
         changed = None
         for blank in self.blanks:
@@ -93,11 +96,13 @@ class Cleaning:
 
 
 async def clean(name: str, mime_type: str, size_bytes: int, read: ReadAt) -> Cleaning:
-    """Return which bytes to blank in a copy of a file, so that it hides where it was taken.
+    """Work out which bytes to blank so that a copy of the file doesn't reveal its location.
 
-    The format is recognised by the first bytes. A file that is no picture or video needs no change, and neither does a
-    BMP, which has no tags. Raises: Uncleanable if the file is damaged, is the side file of a photo, or may hold a
-    position in a format that this module does not read.
+    The format is detected from the first bytes. Files that aren't photos or videos need no changes. Neither do BMPs,
+    which have no tags.
+
+    Raises: Uncleanable if the file is damaged, is a photo's sidecar file, or may contain a location in an unsupported
+    format.
     """
     file = _File(read, Cleaning(size_bytes))
     head = await read(0, 16)
@@ -137,10 +142,10 @@ def _seems_media(name: str, mime_type: str) -> bool:
 @dataclass
 class _File:
     read_at: ReadAt
-    # This collects how the cleaned copy differs from the file: its size and its blanked ranges.
+    # The edits collected so far: the stripped copy's size and its blanked ranges.
     copy: Cleaning
     reads: int = 0
-    # A HEIF file has one table of items.
+    # Whether an item table has been seen. A HEIF file has only one.
     has_items: bool = False
 
     async def read(self, offset: int, length: int) -> bytes:
@@ -160,14 +165,16 @@ class _File:
 
 
 async def _jpeg(file: _File) -> None:
-    """Blank the segments that the picture does not need, and cut the copy off after the end marker.
+    """Blank the JPEG segments that the image doesn't need, and truncate the copy after the end marker.
 
-    Of EXIF, only the orientation and the date stay. Raises: Uncleanable.
+    The only EXIF tags kept are the orientation and the date.
+
+    Raises: Uncleanable.
     """
     at = 2
     while at < file.copy.size_bytes:
         head = await file.read(at, 16)
-        # Such bytes are padding.
+        # Skip padding bytes.
         if head.startswith(b"\xff\xff"):
             at += 1
             continue
@@ -181,7 +188,7 @@ async def _jpeg(file: _File) -> None:
         if label.startswith(b"\xe1" + _EXIF) and stop > at + 10:
             file.blank(at + 10, stop, _plain_exif(await file.read(at + 10, stop - at - 10)))
         elif head[1] not in _JPEG_IMAGE and not label.startswith(_JPEG_KEPT):
-            # The segment becomes an empty comment.
+            # Turn the segment into an empty comment.
             file.blank(at, stop, b"\xff\xfe" + head[2:4])
         at = await _next_marker(file, stop) if head[1] == _START_OF_SCAN else stop
 
@@ -195,15 +202,15 @@ async def _next_marker(file: _File, at: int) -> int:
 
 
 def _plain_exif(tiff: bytes) -> bytes:
-    """Return new EXIF data that keeps only the orientation and the date taken, and so drops the GPS position.
+    """Build new EXIF data with only the orientation and the date taken, dropping the GPS location.
 
-    `tiff` is the original EXIF data, which has the structure of a TIFF file. The result overwrites it in place, so no
-    bytes are returned if it would be longer.
+    `tiff` is the original EXIF data, which is structured like a TIFF file. The result overwrites it in place, so return
+    empty bytes if the result would be longer than the original.
     """
     order = "<" if tiff.startswith(b"II") else ">"
 
     def values(pointer: bytes) -> dict[int, bytes]:
-        """Return the four value bytes of each tag in the directory to which `pointer` leads."""
+        """Return the four value bytes of each tag in the directory that `pointer` points to."""
         (at,) = struct.unpack(f"{order}I", pointer)
         (count,) = struct.unpack_from(f"{order}H", tiff, at)
         return dict(struct.iter_unpack(f"{order}H6x4s", tiff[at + 2 : at + 2 + 12 * min(count, MAX_TAGS)]))
@@ -216,12 +223,12 @@ def _plain_exif(tiff: bytes) -> bytes:
         (at,) = struct.unpack(f"{order}I", values(first[_EXIF_DIRECTORY])[_TAKEN])
         taken = tiff[at : at + 19]
     except (struct.error, KeyError):
-        # The tags that were read before the error are kept.
+        # Keep the tags that were read before the error.
         pass
     entries = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)]
     rest = b""
     if re.fullmatch(rb"[0-9: ]{19}", taken):
-        # The numbers 38 and 56 are the offsets of the directory and of the date that follow.
+        # 38 and 56 are the offsets of the EXIF directory and the date, which come next.
         entries.append(struct.pack(">HHII", _EXIF_DIRECTORY, 4, 1, 38))
         rest = struct.pack(">HHHII4x20s", 1, _TAKEN, 2, 20, 56, taken)
     plain = b"MM\0*" + struct.pack(">IH", 8, len(entries)) + b"".join(entries) + bytes(4) + rest
@@ -229,10 +236,10 @@ def _plain_exif(tiff: bytes) -> bytes:
 
 
 async def _png(file: _File) -> None:
-    """Blank the PNG chunks that the picture does not need, and cut the copy off after its last chunk.
+    """Blank the PNG chunks that the image doesn't need, and truncate the copy after the last chunk.
 
-    An EXIF chunk keeps the orientation and the date. Each blanked chunk gets a new CRC, so that the file stays valid.
-    `file.blank` only records a range to replace with the given bytes and then zeros.
+    An EXIF chunk keeps its orientation and date. Each blanked chunk gets a new CRC so that the file stays valid.
+    `file.blank` only records a range, which is later overwritten with the given bytes and padded with zeros.
     """
     at = 8
     kind = b""
@@ -241,7 +248,7 @@ async def _png(file: _File) -> None:
         stop = at + 8 + length
         if kind not in _PNG_KEPT:
             data = await file.read(at + 8, length)
-            # A blanked chunk gets a private kind, which readers skip.
+            # Give blanked chunks a private chunk type, which readers skip.
             head = kind + _plain_exif(data) if kind == b"eXIf" else b"blNk"
             file.blank(at + 4, stop, head)
             file.blank(stop, stop + 4, zlib.crc32(head.ljust(length + 4, b"\0")).to_bytes(4))
@@ -250,10 +257,11 @@ async def _png(file: _File) -> None:
 
 
 async def _webp(file: _File) -> None:
-    """Blank the WebP chunks that the picture does not need, and cut off what follows the RIFF container.
+    """Blank the WebP chunks that the image doesn't need, and drop anything after the RIFF container.
 
-    An EXIF chunk keeps the orientation and the date. The first chunk follows a header of 12 bytes, and each is padded
-    to an even length. `file.blank` only records a range to replace with the given bytes and then zeros.
+    An EXIF chunk keeps its orientation and date. The first chunk follows a 12-byte header, and each chunk is padded to
+    an even length. `file.blank` only records a range, which is later overwritten with the given bytes and padded with
+    zeros.
     """
     at = 12
     file.end_at(8 + int.from_bytes(await file.read(4, 4), "little"))
@@ -267,17 +275,19 @@ async def _webp(file: _File) -> None:
 
 
 async def _gif(file: _File) -> None:
-    """Refuse the rare GIF with XMP, the only place where this format has a position."""
+    """Reject the rare GIF that contains XMP, the only place where a GIF can store a location."""
     for at in range(0, file.copy.size_bytes, WINDOW_BYTES):
         if b"XMP DataXMP" in await file.read(at, WINDOW_BYTES + 16):
             raise Uncleanable
 
 
 async def _children(file: _File, at: int, end: int) -> AsyncIterator[tuple[bytes, int, int, int]]:
-    """Yield the boxes of MP4, QuickTime or HEIF: the kind, and where each begins, has its content, and stops.
+    """Yield the type, start offset, content offset and end offset of each MP4, QuickTime or HEIF box.
 
-    A box's length of 1 means that the true length follows in 64 bits, and 0 that the box reaches to `end`. Bytes after
-    the last box are blanked. Raises: Uncleanable if a box does not fit into its parent.
+    A box length of 1 means that the real length follows as a 64-bit number, and 0 means that the box extends to `end`.
+    Any bytes after the last box are blanked.
+
+    Raises: Uncleanable if a box doesn't fit inside its parent.
     """
     while at + 8 <= end:
         head = await file.read(at, 16)
@@ -293,14 +303,16 @@ async def _children(file: _File, at: int, end: int) -> AsyncIterator[tuple[bytes
 
 
 async def _boxes(file: _File, parent: bytes, start: int, end: int) -> None:
-    """Blank the boxes of MP4, QuickTime or HEIF between two offsets that are not needed to show the file.
+    """Blank the MP4, QuickTime or HEIF boxes in a byte range that aren't needed to display the file.
 
-    `parent` is the kind of the enclosing box, or empty at the top. A blanked box keeps its length and becomes a "free"
-    box, which players skip. A "meta" box of the type "pict" describes a HEIF picture, so only its EXIF and XMP are
-    blanked. Raises: Uncleanable, also for a track that may hold positions.
+    `parent` is the type of the enclosing box, or empty at the top level. A blanked box keeps its length and becomes a
+    "free" box, which players skip. A "meta" box of type "pict" describes a HEIF image, so only its EXIF and XMP are
+    blanked.
+
+    Raises: Uncleanable, including when a track may contain location data.
     """
     async for kind, at, content, stop in _children(file, start, end):
-        # These boxes mean tracks in fragments, or a dashcam's positions among the frames.
+        # These boxes indicate fragmented tracks, or dashcam locations stored between the frames.
         if kind in {b"moof", b"gps "}:
             raise Uncleanable
         if (parent, kind) in {(b"", b"moov"), (b"moov", b"trak")}:
@@ -316,7 +328,7 @@ async def _boxes(file: _File, parent: bytes, start: int, end: int) -> None:
 
 
 async def _content(file: _File, start: int, end: int, kind: bytes, *inner: bytes) -> bytes:
-    """Return the content of the box at a path of kinds."""
+    """Return the content of a nested box, given the path of box types that leads to it."""
     async for found, _, content, stop in _children(file, start, end):
         if found == kind:
             return await (_content(file, content, stop, *inner) if inner else file.read(content, stop - content))
@@ -324,7 +336,7 @@ async def _content(file: _File, start: int, end: int, kind: bytes, *inner: bytes
 
 
 async def _check_track(file: _File, start: int, end: int) -> None:
-    """Refuse a track of other data than picture and sound, unless it names its data, as those of an iPhone do."""
+    """Reject a track that isn't video or audio, unless it labels its data the way iPhone tracks do."""
     if (await _content(file, start, end, b"hdlr"))[8:12] not in {b"vide", b"soun", b"tmcd", b"pict", b"auxv"}:
         description = await _content(file, start, end, b"minf", b"stbl", b"stsd")
         if description[12:16] != b"mebx" or b"location" in description.lower():
@@ -332,11 +344,13 @@ async def _check_track(file: _File, start: int, end: int) -> None:
 
 
 async def _heif(file: _File, start: int, end: int) -> None:
-    """Blank the items of a HEIF picture that hold EXIF, XMP or other metadata. Raises: Uncleanable.
+    """Blank the items in a HEIF image that contain EXIF, XMP or other metadata.
 
-    The box "iinf" lists the kind of each item, and "iloc" says where its bytes lie. The orientation is a property of
-    the picture, and stays. The file is refused if it has a second table of items or entries of an old version, or if
-    such an item is not given by a plain offset and length in this file.
+    The "iinf" box lists each item's type, and "iloc" says where its bytes are stored. The orientation is a property of
+    the image, so it's preserved.
+
+    Raises: Uncleanable if the file has a second item table or entries in an old format version, or if a metadata item
+    isn't located by a plain offset and length within this file.
     """
     if file.has_items:
         raise Uncleanable
@@ -350,7 +364,7 @@ async def _heif(file: _File, start: int, end: int) -> None:
     at = 6
 
     def number(length: int) -> int:
-        """Read the next number from the table "iloc". Each counts as a read, which bounds the work."""
+        """Read the next number from the "iloc" table. Each call counts as a read, to limit the total work."""
         nonlocal at
         at += length
         file.reads += 1
@@ -365,7 +379,7 @@ async def _heif(file: _File, start: int, end: int) -> None:
         kind = kinds.get(number(id_bytes))
         is_indirect = number(2 if version else 0) + number(2)
         base = number(base_bytes)
-        # EXIF is replaced by a directory without entries.
+        # Replace EXIF with an empty directory.
         head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""
         for _ in range(number(2)):
             number(index_bytes if version else 0)

@@ -1,6 +1,6 @@
-"""Find the width and height of a raw photo in the format DNG, which none of our decoders reads.
+"""Read the width and height of a DNG raw photo, a format that none of our decoders supports.
 
-A DNG is a TIFF file. Each picture in it has a directory (IFD), which is a count followed by entries of 12 bytes.
+A DNG is a TIFF file. Each image in it has a directory (IFD): an entry count followed by 12-byte entries.
 """
 
 from __future__ import annotations
@@ -10,17 +10,17 @@ from contextlib import suppress
 
 from cloudgrpc.core.photos.position import MAX_TAGS
 
-# The numbers of TIFF's tags.
+# TIFF tag numbers.
 WIDTH = 0x100
 HEIGHT = 0x101
 ORIENTATION = 0x112
 SUBDIRECTORIES = 0x14A
 
-# The header has the offset of the first directory at this place.
+# Where the header stores the offset of the first directory.
 FIRST_DIRECTORY_POINTER = 4
 COUNT_BYTES = 2
 ENTRY_BYTES = 12
-# An entry has its tag, its type and the number of its values, and at this offset its value.
+# The offset of the value within an entry, after the tag, the type and the value count.
 VALUE_OFFSET = 8
 TYPE_SHORT = 3
 
@@ -29,15 +29,15 @@ QUARTER_TURNS = {6, 8}
 
 
 def raw_size(head: bytes) -> tuple[int, int]:
-    """Return width and height as Android reads them from the beginning of a file, or zeros.
+    """Return the width and height that Android would read from the start of a file, or zeros.
 
-    Android takes the larger of the first picture and the first one below it. It swaps the sides for a quarter turn,
-    but not for one that also mirrors.
+    Android uses the first image or its first sub-image, whichever is larger. It swaps width and height for a 90-degree
+    rotation, but not if the image is also mirrored.
     """
     byte_order = "<" if head.startswith(b"II") else ">"
     sizes = [(0, 0)]
     orientation = UPRIGHT
-    # If the file is damaged or cut off, the sizes that were read until then are used.
+    # If the file is damaged or truncated, use the sizes read so far.
     with suppress(struct.error, KeyError):
         (first_offset,) = struct.unpack_from(f"{byte_order}I", head, FIRST_DIRECTORY_POINTER)
         first = _read_directory(head, byte_order, first_offset)
@@ -60,7 +60,7 @@ def _read_directory(head: bytes, byte_order: str, offset: int) -> dict[int, int]
         tag, value_type, value_count, pointer = struct.unpack_from(f"{byte_order}HHII", head, entry_offset)
         if tag not in {WIDTH, HEIGHT, ORIENTATION, SUBDIRECTORIES}:
             continue
-        # A single value lies in the entry itself. For several values, the entry points to them.
+        # A single value is stored in the entry itself. If there are several, the entry points to them.
         value_offset = entry_offset + VALUE_OFFSET if value_count == 1 else pointer
         value_format = "H" if value_type == TYPE_SHORT else "I"
         (values[tag],) = struct.unpack_from(byte_order + value_format, head, value_offset)

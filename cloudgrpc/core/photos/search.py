@@ -1,6 +1,6 @@
-"""Define what a search asks of photos: words of their captions, a kind, and a date that may lack some of its parts.
+"""Define photo search criteria: caption words, a media kind and a full or partial date.
 
-The client understands the person's language, and turns "videos 14 June" into these terms.
+The client handles the user's language, and parses a query such as "videos 14 June" into these criteria.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ KINDS = ("picture", "video", "screenshot")
 MONTHS = 12
 MAX_DAY = 31
 
-# Latin, Greek, Cyrillic and Armenian end before this character. Many later scripts attach articles to their words, or
-# write no spaces at all.
+# The first character after the Latin, Greek, Cyrillic and Armenian blocks. Many later scripts attach articles to words,
+# or don't use spaces at all.
 _FIRST_UNSPACED = "\u0590"
 
 
 @dataclass(frozen=True)
 class PhotoSearch:
-    """A photo must meet all of these terms. "" and 0 match anything."""
+    """Search criteria, all of which a photo must match. "" and 0 match anything."""
 
     words: str = ""
     kind: str = ""
@@ -36,7 +36,7 @@ class PhotoSearch:
     day: int = 0
 
     def check(self) -> PhotoSearch:
-        """Return the search. Raises: InvalidField."""
+        """Validate the search and return it. Raises: InvalidField."""
         check_words(self.words)
         if self.kind not in {"", *KINDS}:
             raise InvalidField(field="kind", reason=f"must be {' or '.join(KINDS)}")
@@ -46,7 +46,7 @@ class PhotoSearch:
         return self
 
     def span_in(self, year: int) -> tuple[int, int] | None:
-        """Return the start and the end of the wanted time in one year, or None if that year has no such day."""
+        """Return the start and end of the searched period in `year`, or None if that year has no such day."""
         last_month = self.month or MONTHS
         _, day_count = calendar.monthrange(year, last_month)
         if self.day > day_count:
@@ -57,27 +57,27 @@ class PhotoSearch:
 
 
 def check_words(words: str) -> str:
-    """Return the words of a search. Raises: InvalidField."""
+    """Validate the search words and return them. Raises: InvalidField."""
     if len(words.encode()) > NAME_BYTES:
         raise InvalidField(field="words", reason=faults.NameTooLong(maximum=NAME_BYTES))
     return words
 
 
 def search_key(text: str) -> str:
-    """Return the form in which a text is searched: its words without case and accents, each after a space."""
+    """Normalise text for searching: drop case and accents, and put a space before each word."""
     return "".join(f" {word}" for word in _words_in(text))
 
 
 def key_parts(words: str) -> list[str]:
-    """Return the texts that a matching `search_key` contains. They have none of the wildcards of SQL.
+    """Return the substrings that a matching `search_key` must contain. They never include SQL wildcards.
 
-    A word must begin a word of the text, so "Ada" finds "Adama" but not "Canada".
+    Search words match the start of a word, so "Ada" finds "Adama" but not "Canada".
     """
     return [word if word >= _FIRST_UNSPACED else f" {word}" for word in _words_in(words)]
 
 
 def matches(words: str, text: str) -> bool:
-    """Return whether a text has all the words, in any order. Punctuation alone matches nothing."""
+    """Return whether `text` contains all the words, in any order. Punctuation alone matches nothing."""
     parts = key_parts(words)
     key = search_key(text)
     return bool(parts) and all(part in key for part in parts)
@@ -89,7 +89,7 @@ def _words_in(text: str) -> list[str]:
 
 
 def _spaced(letter: str) -> str:
-    """Keep letters and digits, make an emoji a word of its own, and turn all else into a space."""
+    """Keep letters and digits, make an emoji a separate word, and turn anything else into a space."""
     category = unicodedata.category(letter)
     if category == "So":
         return f" {letter} "

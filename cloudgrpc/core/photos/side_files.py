@@ -1,7 +1,7 @@
-"""Recognise the side files (sidecars) in which cameras and programs keep facts about a photo, such as its position.
+"""Detect sidecar files, which cameras and apps use to store photo metadata such as the location.
 
-Lists go by the name, because they read no content. A download also goes by the content, so that it catches a side file
-that was renamed, or whose name is too common to tell.
+Listings only check the name, because they don't read file content. Downloads also check the content, to catch sidecar
+files that were renamed or whose names are too generic to identify them.
 """
 
 from __future__ import annotations
@@ -10,28 +10,28 @@ import re
 
 from cloudgrpc.core.photos.media import kind_of
 
-# This many bytes at the start of a file are searched for the signs of a side file.
+# The number of bytes at the start of a file that are searched for sidecar signatures.
 HEAD_BYTES = 64 << 10
 
-# This matches `a.jpg.json`, `a.jpg.supplemental-metadata(1).json`, and the latter as Google cuts it.
+# Matches `a.jpg.json`, `a.jpg.supplemental-metadata(1).json` and Google's truncated forms of the latter.
 _JSON_OF_PHOTO = re.compile(r"(?P<photo>.+?)(?:\.s?|\.su[a-z-]*)?(?:\(\d+\))?\.json", re.DOTALL)
 
-# Each pair is how a format begins, and a field by which it describes a photo or a video.
+# Pairs of patterns: the start of a format, and a field that shows it describes a photo or video.
 _SIGNS = [
-    # These are the JSON files of Google Takeout, for photos and albums, and those of ExifTool.
+    # JSON from Google Takeout (photos and albums) and from ExifTool.
     (rb"[{\[]", rb'"(?:photoTakenTime|geoDataExif|latitudeSpan|latitudeE7|(?:\w+:)?GPSLatitude)"\s*:'),
-    # These are XMP, and the XML files of Sony's cameras.
+    # XMP, and XML from Sony cameras.
     (rb"<(?:\?xpacket|x:xmpmeta|rdf:RDF)", rb"adobe"),
     (rb"<\?xml", rb'exif:GPSLatitude|name="ExifGPS"'),
-    # Drones write their track as subtitles.
+    # Drones record their flight path as subtitles.
     (rb"1\r?\n\d\d:", rb"\[latitude ?:|GPS ?\(-?\d"),
-    # This is the YAML of PhotoPrism.
+    # YAML from PhotoPrism.
     (rb"TakenAt:", rb"\nLat:"),
 ]
 
 
 def has_side_name(name: str) -> bool:
-    """Return whether the name alone shows that a file is a side file."""
+    """Return whether the name alone identifies a sidecar file."""
     lower_name = name.lower()
     if not lower_name.endswith(".json"):
         return lower_name.endswith(".xmp")
@@ -41,6 +41,6 @@ def has_side_name(name: str) -> bool:
 
 
 def has_side_content(head: bytes) -> bool:
-    """Return whether the first HEAD_BYTES of a file are those of a side file that can carry a position."""
+    """Return whether a file's first HEAD_BYTES identify it as a sidecar file that may contain a location."""
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip()
     return any(re.match(start, text) and re.search(field, text) for start, field in _SIGNS)

@@ -25,11 +25,11 @@ from cloudgrpc.core.photos.media import kind_of
 # Parsing a file of this size blocks the gateway for a few milliseconds. It must fit into one chunk.
 MAX_BYTES = 1 << 20
 
-# A name that was cut has at least this many bytes before ".json".
+# The minimum number of bytes before ".json" in a truncated name.
 CUT_BYTES = 45
 # A name that was cut has at most this many characters before ".json".
 MAX_CUT_LETTERS = 51
-# Larger timestamps lie centuries away, and would overflow the database's column.
+# Larger timestamps are centuries away, and would overflow the database column.
 MAX_TIMESTAMP_S = 1 << 33
 
 _SUFFIX = ".supplemental-metadata"
@@ -41,32 +41,35 @@ _ENDINGS_OF_STILLS = (".HEIC", ".heic", ".JPG", ".jpg")
 
 _SIDE_NAME = re.compile(r"(?P<stem>.+?)(?P<number>\(\d+\))?\.json", re.DOTALL)
 _PHOTO_NAME = re.compile(r"(?P<stem>.*?)(?P<number>\(\d+\))?(?P<ending>\.[^.]*)?", re.DOTALL)
-# This matches "-edited" in "a-edited.jpg" and in "a-edited(1).jpg".
+# Matches "-edited" in "a-edited.jpg" and "a-edited(1).jpg".
 _LAST_WORD = re.compile(r"(?<=.)-(?P<word>[^-.()]+)(?=(\(\d+\))?\.\w+$)")
 
 
 @dataclass(frozen=True)
 class SideFacts:
-    """When a photo was taken, in microseconds of UTC, and whether Google kept it out of the timeline."""
+    """When a photo was taken (UTC, in microseconds), and whether Google hid it from the timeline."""
 
     taken_at: int | None = None
     hides_photo: bool = False
 
 
 def is_small_json(name: str, size_bytes: int) -> bool:
-    """Return whether a file could be a side file, if a photo of a fitting name lay beside it."""
+    """Return whether a file could be a sidecar file if a photo with a matching name were next to it."""
     return name.endswith(".json") and 0 < size_bytes <= MAX_BYTES
 
 
 def is_side_file(name: str, size_bytes: int) -> bool:
-    """Return whether a file may be a side file, judging by its name and size alone. `a.json` is too common for that."""
+    """Return whether a file looks like a sidecar file from its name and size alone.
+
+    A name like `a.json` is too generic to count.
+    """
     if not is_small_json(name, size_bytes):
         return False
     side = _SIDE_NAME.fullmatch(name)
     if side is None:
         return False
     stem = side["stem"]
-    # A name that was cut may have lost the photo's ending.
+    # A truncated name may have lost the photo's file extension.
     if _may_be_cut(stem):
         return True
     before_last_part, _, last_part = stem.rpartition(".")
@@ -130,7 +133,7 @@ def is_same_shot(name: str, other_name: str) -> bool:
 
 
 def facts_in(content: bytes) -> SideFacts:
-    """Return what a side file says. A file without a date is no side file, and says nothing."""
+    """Parse a sidecar file. A file without a date isn't a sidecar file, and gives an empty result."""
     try:
         fields = json.loads(content)
         seconds = int(fields["photoTakenTime"]["timestamp"])
@@ -143,10 +146,10 @@ def facts_in(content: bytes) -> SideFacts:
 
 
 def _originals(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
-    """Return the names after which a photo's side file may be named, each with its number, the likeliest first.
+    """Return the (name, number) pairs that a photo's sidecar file may be named after, most likely first.
 
-    The number is that of a duplicate, such as "(1)", or "". `is_motion` means that the file is the video of a Live
-    Photo, so the names of its still picture are added.
+    The number is a duplicate marker such as "(1)", or "". `is_motion` means that the file is a Live Photo's video, so
+    the possible names of its still image are included.
     """
     originals = []
     for unedited in _unedited_names(name):

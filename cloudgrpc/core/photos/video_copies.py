@@ -1,4 +1,4 @@
-"""Set the bounds of the small H.264 copies of videos: their quality, their size, and the time for making one."""
+"""Define the quality, size and conversion time limits for the small H.264 copies of videos."""
 
 from __future__ import annotations
 
@@ -8,42 +8,42 @@ State = Literal["ready", "waiting", "none"]
 
 MIME_TYPE = "video/mp4"
 
-# A copy is stored as chunks of its version, as previews are. Their positions begin at FIRST_POSITION, and all lie
-# before END_POSITION.
+# Like previews, a copy is stored as chunks of its file version. Their positions run from FIRST_POSITION up to, but not
+# including, END_POSITION.
 FIRST_POSITION = -1000
 END_POSITION = -500
 
-# These are upper limits. Together they let a copy play without stalling on a line of 1.6 Mbit/s.
+# Upper limits that together let a copy play without stalling on a 1.6 Mbit/s connection.
 PIXELS = 960 * 540
 VIDEO_BITS_S = 900_000
 SOUND_BITS_S = 64_000
 
-# A player loads the whole index before it starts, and at this length the index has 280 kB.
+# Players load the whole index before they start, and at this duration the index is 280 kB.
 MAX_DURATION_MS = 15 * 60_000
 
-# An account's copies do not count against its quota, but they may take only this share of it on the nodes.
+# Video copies don't count against an account's quota, but their space on the nodes is limited to this fraction of it.
 SHARE_OF_QUOTA = 0.2
 
-# Videos up to this length and size have a worker of their own, so they never wait for long ones.
+# Videos up to this duration and size have a dedicated worker, so they never wait behind long videos.
 SHORT_MS = 60_000
 SHORT_BYTES = 128 << 20
 
-# The encoder may exceed its bit rate by a buffer of this length.
+# The length of the buffer by which the encoder may exceed its bit rate.
 BUFFER_MS = 3000
 
 BASE_CPU_S = 60
 MAX_CPU_S = 1800
-# One core decodes HEVC in 4K about eight times slower than it plays.
+# A single core decodes 4K HEVC about eight times slower than real time.
 CPU_S_PER_VIDEO_S = 10
 
 
 def max_bytes(duration_ms: int) -> int:
-    """Return a size that no copy of this length reaches."""
+    """Return an upper bound on the size of a copy with this duration."""
     bits = (duration_ms + BUFFER_MS) * (VIDEO_BITS_S + SOUND_BITS_S) // 1000
-    # Counting seven bits to a byte leaves an eighth of the size for the MP4 container.
+    # Dividing by seven instead of eight leaves an eighth of the size for the MP4 container.
     return bits // 7
 
 
 def cpu_s(duration_ms: int) -> int:
-    """Return the processor time that making a copy of this length may take."""
+    """Return the CPU time limit for making a copy with this duration."""
     return min(BASE_CPU_S + duration_ms * CPU_S_PER_VIDEO_S // 1000, MAX_CPU_S)

@@ -1,1 +1,1 @@
-"""Rules for the copies of chunks: placement, repair, scrub and consistency checks."""
+"""Rules for chunk replication: placement, repair, scrubbing and consistency checks."""

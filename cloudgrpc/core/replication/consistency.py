@@ -1,4 +1,4 @@
-"""Compare the chunks in the metadata with the files that nodes really have."""
+"""Compare the chunks in the metadata with the files that the nodes actually store."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ GOOD = "good"
 class Level(StrEnum):
     PROGRESS = "progress"
     NOTE = "note"
-    # Repair creates the missing copies.
+    # Copies are missing, and repair will recreate them.
     MISSING = "missing"
     LOST = "lost"
     # The metadata contradicts itself.
@@ -24,9 +24,9 @@ class Level(StrEnum):
 
 @dataclass(frozen=True)
 class Known:
-    """A chunk as the metadata describes it.
+    """A chunk as recorded in the metadata.
 
-    `is_needed` says that a file uses the chunk. `copies` has the state of each copy by node ID.
+    `is_needed` is true if a file uses the chunk. `copies` maps node IDs to the state of each copy.
     """
 
     is_needed: bool
@@ -35,13 +35,13 @@ class Known:
 
 @dataclass(frozen=True)
 class IdRange:
-    """The metadata of all chunks in a range of IDs. `last` is the last ID of the range, or "" if it has no end."""
+    """The metadata for all chunks in an ID range. `last` is the last ID in the range, or "" if it's open-ended."""
 
     last: str
     chunks: Mapping[str, Known]
-    # These are the chunks of running uploads, which may be on any node.
+    # The chunks of uploads in progress, which may be on any node.
     on_the_way: Set[str]
-    # Each pair is a chunk and a node with a file that is not recorded as a copy, and will be deleted.
+    # (chunk ID, node ID) pairs for files that aren't recorded as copies and are marked for deletion.
     doomed: Set[tuple[str, str]]
 
 
@@ -57,8 +57,9 @@ def short_chunks(
 ) -> list[Disagreement]:
     """Return the chunks that need more good copies.
 
-    `files` has the chunk IDs in this range that each reachable node stores. `wanted` is the number of good copies that
-    a chunk should have. Only other gateways can read the nodes in `elsewhere`, so their copies count unchecked.
+    `files` maps each reachable node to the chunk IDs it stores in this range. `wanted` is the number of good copies
+    that a chunk should have. The nodes in `elsewhere` can only be read by other gateways, so their copies are counted
+    without being checked.
     """
     found = [
         _of_chunk(chunk_id, known, files, wanted, elsewhere)
@@ -69,11 +70,11 @@ def short_chunks(
 
 
 def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disagreement]:
-    """Return the files that nodes have but the metadata does not know.
+    """Return the files that exist on nodes but aren't in the metadata.
 
-    `files` has the chunk IDs in this range that each node stores. The chunks of running uploads (`on_the_way`) are left
-    out, and so are the files that already wait for their deletion (`doomed`). The rest is only a note, because garbage
-    collection removes it.
+    `files` maps each node to the chunk IDs it stores in this range. Chunks of uploads in progress (`on_the_way`) and
+    files already marked for deletion (`doomed`) are skipped. The rest are only reported as notes, because garbage
+    collection will remove them.
     """
     nobody = Known(is_needed=False)
     return [
@@ -87,9 +88,9 @@ def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disa
 def _of_chunk(
     chunk_id: str, known: Known, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str]
 ) -> Disagreement | None:
-    """Compare the good copies that the metadata records for a chunk with the files. Return None if all is well.
+    """Compare a chunk's recorded good copies with the files on the nodes. Return None if there's no problem.
 
-    `files` has the chunk IDs of each node that was listed. The nodes in `elsewhere` were not listed, but their copies
+    `files` maps each node that was listed to its chunk IDs. The nodes in `elsewhere` weren't listed, but their copies
     count as present.
     """
     present = []

@@ -1,4 +1,4 @@
-"""Name what keeps new files from surviving the loss of the server, so that people know what to ask the operator for."""
+"""Identify why new files wouldn't survive the loss of the server, so that users know what to ask the admin for."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-# A device is never told to delete an original while a single disk holds the only other copy.
+# Never tell a device to delete an original while the only other copy is on a single disk.
 MIN_COPIES = 2
 
 
@@ -24,17 +24,17 @@ class Obstacle(StrEnum):
 
 @dataclass(frozen=True)
 class Holder:
-    """A node, as far as the obstacles depend on it."""
+    """The properties of a node that determine the obstacles."""
 
-    # The node is on another machine than the server.
+    # Whether the node is on a different machine from the server.
     is_remote: bool
-    # The node is online and trusted, so its copies count.
+    # Whether the node is online and trusted, so that its copies count.
     is_working: bool
     is_full: bool
 
 
 def find(nodes: Sequence[Holder], factor: int, *, makes_backups: bool, is_key_unsaved: bool) -> Iterator[Obstacle]:
-    """Yield each obstacle that the operator must remove. `factor` is the configured number of copies."""
+    """Yield each obstacle that the admin needs to fix. `factor` is the configured number of copies."""
     remote = [node for node in nodes if node.is_remote]
     working = [node for node in nodes if node.is_working]
     with_space = [node for node in working if not node.is_full]
@@ -46,7 +46,8 @@ def find(nodes: Sequence[Holder], factor: int, *, makes_backups: bool, is_key_un
     elif not _can_hold(with_space, copies):
         yield Obstacle.NODES_FULL
 
-    # The first remote node brings the second copy with it, so its absence is one obstacle and not two.
+    # Adding the first remote node also provides the second copy, so a missing remote node counts as one obstacle, not
+    # two.
     if factor < MIN_COPIES or (remote and len(nodes) < MIN_COPIES):
         yield Obstacle.ONE_COPY
     if not makes_backups:
@@ -56,5 +57,5 @@ def find(nodes: Sequence[Holder], factor: int, *, makes_backups: bool, is_key_un
 
 
 def _can_hold(nodes: Sequence[Holder], copies: int) -> bool:
-    """Return whether these nodes are enough for all copies, with one of them on another machine than the server."""
+    """Return whether these nodes can store all the copies, with at least one on a remote node."""
     return len(nodes) >= copies and any(node.is_remote for node in nodes)

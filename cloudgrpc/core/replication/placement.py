@@ -1,4 +1,4 @@
-"""Choose the nodes for a chunk and the number of its copies."""
+"""Choose which nodes store a chunk and how many copies it gets."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-# A node that has proved nothing gets this part of its share, because it needs some chunks to prove anything.
+# The fraction of its normal share that an unproven node gets. It needs some chunks before it can pass any proofs.
 FIRST_SHARE = 0.05
 
 
 @dataclass(frozen=True)
 class Candidate:
-    """An online node that accepts chunks. `free_bytes` is what it reported last."""
+    """An online node that accepts chunks. `free_bytes` is the free space it last reported."""
 
     node_id: str
     free_bytes: int
-    # The node failed a moment ago, and is used only if there are too few others.
+    # Whether the node failed recently. If so, it's only used when there aren't enough other nodes.
     is_suspect: bool = False
     zone: str = ""
-    # The node's line is slow and in use, so the node comes last as far as the zones allow.
+    # Whether the node's connection is slow and busy. If so, the node is tried last, as far as zones allow.
     is_crowded: bool = False
-    # The node's proofs have earned it this part of its share, from 0 to 1.
+    # The fraction of its share that the node has earned by passing proofs, from 0 to 1.
     earned: float = 1.0
 
     @property
@@ -34,41 +34,43 @@ class Candidate:
 
 
 def zone_key(node_id: str, zone: str) -> str:
-    """Return a key that is the same for all nodes that can fail together.
+    """Return a key shared by all nodes that can fail together.
 
-    This is the node's zone, or a key for the node alone if it has no zone. A zone's name cannot contain ":", so it
-    never equals the key of a single node.
+    The key is the node's zone, or a key unique to the node if it has no zone. Zone names can't contain ":", so the two
+    kinds of key never collide.
     """
     return zone or f"node:{node_id}"
 
 
 def wanted_copies(factor: int, staying: int) -> int:
-    """Return how many copies a chunk should have. `factor` is the number from the settings.
+    """Return how many copies a chunk should have. `factor` is the configured replication factor.
 
-    `staying` is the number of nodes that are not draining, online or not. The result is at least 1, even if every node
-    is draining: with 0, all copies would count as surplus.
+    `staying` is the number of nodes that aren't draining, whether or not they're online. The result is at least 1 even
+    if every node is draining, because with 0 every copy would count as surplus.
     """
     return max(1, min(factor, staying))
 
 
 def promised_copies(factor: int, staying: int, accepted: int) -> int:
-    """Return how many copies a chunk has on a healthy drive. `factor` and `staying` are as for `wanted_copies`.
+    """Return how many copies a chunk has in a healthy cluster.
 
-    An operator who has `accepted` fewer copies is promised these, and more as soon as there are nodes for them.
+    See `wanted_copies` for `factor` and `staying`. An admin who has `accepted` fewer copies is promised that number,
+    and more as soon as there are enough nodes.
     """
     return min(factor, max(staying, accepted)) if accepted else factor
 
 
 def write_quorum(setting: int, wanted: int) -> int:
-    """Return how many copies must be on disk before an upload is confirmed: the setting, but at most `wanted`."""
+    """Return how many copies must be on disk before an upload is confirmed: `setting`, capped at `wanted`."""
     return max(1, min(setting, wanted))
 
 
 def accepted_quorum(quorum: int, node_count: int) -> int:
-    """Lower a quorum for a drive with accepted copies, so that a dead disk and a sleeping box together stop no upload.
+    """Lower the write quorum for a cluster whose admin has accepted fewer copies.
 
-    Uploads still write all copies for which healthy nodes are online, and repair makes the others. A drive that has
-    grown by enough nodes has its full quorum again, although the setting stays in its file.
+    This keeps uploads working when one disk is dead and a remote node is asleep at the same time. Uploads still write
+    as many copies as the healthy online nodes allow, and repair creates the rest. Once enough nodes have been added,
+    the full quorum applies again, even though the setting is still in the settings file.
     """
     absent_count = 2
     return max(1, min(quorum, node_count - absent_count))
@@ -77,20 +79,22 @@ def accepted_quorum(quorum: int, node_count: int) -> int:
 def order(
     candidates: Sequence[Candidate], length: int, draws: Sequence[float], taken: Collection[str] = ()
 ) -> list[Candidate]:
-    """Return the nodes with at least `length` free bytes, in the order in which to try them.
+    """Return the nodes with at least `length` bytes free, in the order they should be tried.
 
-    First comes one node of each zone, then a second one of each, and so on. So the first k nodes are in k zones if
-    there are that many. `taken` has the `zone_key` of each copy that the chunk already has. Zones with fewer copies
-    come first. Suspect nodes come last, even if one zone then gets two copies, because they would delay an upload.
+    The order is one node from each zone, then a second from each zone, and so on, so the first k nodes are in k
+    different zones if there are that many. `taken` contains the `zone_key` of each existing copy of the chunk, and
+    zones with fewer copies come first. Suspect nodes would delay an upload, so they come last even if that puts two
+    copies in one zone.
 
-    Within these rules the order is random, weighted by free space, so that chunks placed at the same moment spread over
-    the nodes. If the emptiest node always came first, it would get all of them. The method is weighted sampling without
-    replacement (Efraimidis and Spirakis, 2006), which sorts by u^(1/w). The code sorts by the logarithm instead,
-    because the power itself is 0.0 for every small node beside a huge one. `draws` has one random number u in (0, 1)
-    for each candidate.
+    Within these rules, the order is random and weighted by free space, so that chunks placed at the same time are
+    spread across the nodes. If the emptiest node always came first, it would get all of them. The method is weighted
+    sampling without replacement (Efraimidis and Spirakis, 2006), which sorts by u^(1/w). We sort by the logarithm
+    instead, because the power evaluates to 0.0 for every small node next to a huge one. `draws` contains one random
+    number u in (0, 1) per candidate.
 
-    A new node starts with FIRST_SHARE of its weight, and its claim counts only up to the most that another node has
-    free. Each proof multiplies the weight by the same factor, so a huge claim gains nothing early.
+    A new node starts with FIRST_SHARE of its weight, and the free space it claims is capped at the highest free space
+    of any other node. Each proof multiplies the weight by the same factor, so claiming a huge capacity gives no early
+    advantage.
     """
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
     runner_up_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)
@@ -106,5 +110,5 @@ def order(
     for node, _ in sorted(suitable, key=rank):
         rounds.append((node, copies_by_zone[node.zone_key]))
         copies_by_zone[node.zone_key] += 1
-    # The sort is stable, so the random order stays within each round.
+    # The sort is stable, so it preserves the random order within each round.
     return [node for node, _ in sorted(rounds, key=lambda pair: (pair[0].is_suspect, pair[1]))]

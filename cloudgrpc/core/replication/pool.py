@@ -1,4 +1,4 @@
-"""Divide the disk space of the pool into its uses, and decide when a node or an account must free some."""
+"""Break down the pool's disk usage, and decide when a node or an account must free up space."""
 
 from __future__ import annotations
 
@@ -11,39 +11,39 @@ from cloudgrpc.core.replication.placement import promised_copies
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-# A node that is fuller than this deletes unused chunks before their grace period ends.
+# The disk usage above which a node deletes unused chunks before their grace period ends.
 PRESSED = 0.9
 
-# It continues to delete them until it is only this full.
+# The disk usage at which it stops deleting them.
 RELIEVED = 0.8
 
-# This leaves space for two chunks, which on a tiny node is more than the shares above leave.
+# Space for two chunks. On a tiny node, this is more than the ratios above would leave free.
 HEADROOM_BYTES = 8 << 20
 
-# The unused chunks of an account may take this many times its quota.
+# The limit on an account's unused chunks, as a multiple of its quota.
 UNUSED_QUOTAS = 2
 
-# They may always take this much, so that a tiny account can repeat an upload without waiting.
+# The minimum for that limit, so that a tiny account can retry an upload without waiting.
 MIN_UNUSED_BYTES = 32 << 20
 
-# A smaller chunk counts as this much, because it takes a block of the disk, and its rows.
+# The minimum size that an unused chunk counts as, because even a tiny chunk takes up a disk block and database rows.
 UNUSED_CHUNK_BYTES = 4 << 10
 
-# While an account uploads as much as that limit, a gateway counts its unused chunks this many times.
+# How many times a gateway counts an account's unused chunks while the account uploads that limit's worth of data.
 CHECKS_PER_LIMIT = 8
 
 
 @dataclass(frozen=True)
 class DiskUse:
-    """The disk space that recorded copies take on all nodes."""
+    """The disk space used by recorded copies across all nodes."""
 
-    # This is one copy of the newest versions outside the trash.
+    # One copy of the latest versions outside the trash.
     live_bytes: int = 0
-    # This is one copy of what only older versions and the trash need.
+    # One copy of the data that only previous versions and the trash need.
     history_bytes: int = 0
-    # These are all copies of the chunks that no file needs.
+    # All copies of chunks that no file needs.
     deleted_bytes: int = 0
-    # These are the second and further copies of what files need.
+    # The second and later copies of the data that files need.
     replica_bytes: int = 0
 
     @property
@@ -52,26 +52,29 @@ class DiskUse:
 
 
 def storable_bytes(capacities: Sequence[int], copies: int, accepted: int = 0) -> int:
-    """Return how much content fits on nodes of these capacities, which are in the order in which the nodes joined.
+    """Return how much content fits on nodes with these capacities, listed in the order the nodes joined.
 
-    The copies of a chunk go to different nodes. Zones do not limit this, because copies share a zone when the other
-    zones are full. With fewer nodes than copies, storage is still set aside for the missing copies, unless the
-    operator has `accepted` fewer. A further node never lowers the result: see `_required_count`.
+    Each copy of a chunk goes to a different node. Zones don't limit the result, because copies can share a zone when
+    the other zones are full. With fewer nodes than copies, space is still reserved for the missing copies, unless the
+    admin has `accepted` fewer. Adding a node never lowers the result: see `_required_count`.
     """
     return _storable_on_all(capacities[: _required_count(capacities, copies, accepted)], copies, accepted)
 
 
 def uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
-    """Return how much more content the nodes accept. `usage` has their used bytes and capacities, as they joined."""
+    """Return how much more content the nodes can accept.
+
+    `usage` lists each node's used bytes and capacity, in the order the nodes joined.
+    """
     required_count = _required_count([capacity for _, capacity in usage], copies, accepted=0)
     free = [max(0, capacity - used) for used, capacity in usage]
     return _fitting_apart(free[:required_count], min(copies, required_count))
 
 
 def outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepted: int = 0) -> list[str]:
-    """Return the nodes that uploads go on without, because they would shrink the drive and are nearly full.
+    """Return the nodes that uploads skip because they're nearly full and would reduce the cluster's capacity.
 
-    `usage` has the used bytes and the capacity of each node that is not draining, in the order in which they joined.
+    `usage` contains the used bytes and capacity of each node that isn't draining, in the order the nodes joined.
     """
     required_count = _required_count([capacity for _, capacity in usage.values()], copies, accepted)
     later_ids = list(usage)[required_count:]
@@ -79,29 +82,34 @@ def outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepte
 
 
 def _required_count(capacities: Sequence[int], copies: int, accepted: int) -> int:
-    """Return how many of the nodes, counted from the first that joined, make the largest drive.
+    """Return how many nodes, counting from the first to join, give the cluster the largest capacity.
 
-    While there are few nodes, each must hold a copy of everything, so a small one would bound the whole drive. Such a
-    newcomer takes copies while it has space. After that, uploads go on without it, as they did before it came.
+    With only a few nodes, each one must store a copy of everything, so a small node would limit the whole cluster. A
+    small new node therefore takes copies only while it has space. After that, uploads continue without it, as they did
+    before it joined.
 
-    The order is that of joining and not that of size. Otherwise a newcomer could claim a huge capacity, and have it
-    sold with a single copy.
+    Nodes are ordered by when they joined, not by size. Otherwise a new node could claim a huge capacity, and that space
+    would be sold with only a single copy.
     """
-    # From `copies` nodes on, each further one only adds storage. So it is enough to compare all with fewer than that.
+    # Once there are `copies` nodes, each extra node only adds storage. So it's enough to compare the full set with the
+    # sets smaller than `copies`.
     counts = [len(capacities), *reversed(range(1, min(copies, len(capacities))))]
-    # Of equal results, `max` returns the first, which has the most nodes.
+    # On a tie, `max` returns the first result, which has the most nodes.
     return max(counts, key=lambda count: _storable_on_all(capacities[:count], copies, accepted))
 
 
 def _storable_on_all(capacities: Collection[int], copies: int, accepted: int) -> int:
-    """Return how much content fits if each of these nodes is required, as long as they are no more than the copies."""
+    """Return how much content fits if every node is required, as long as they don't outnumber the copies."""
     places = min(copies, len(capacities))
     promised = promised_copies(copies, len(capacities), accepted)
     return min(sum(capacities) // promised, _fitting_apart(capacities, places))
 
 
 def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
-    """Return how much content fits with each of its copies in another zone. `nodes`: the `zone_key` and capacity."""
+    """Return how much content fits if every copy of a chunk is in a different zone.
+
+    `nodes` lists each node's `zone_key` and capacity.
+    """
     capacity_by_zone: Counter[str] = Counter()
     for zone, capacity in nodes:
         capacity_by_zone[zone] += capacity
@@ -109,16 +117,19 @@ def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
 
 
 def _fitting_apart(capacities: Iterable[int], copies: int) -> int:
-    """Return how much content fits if each place holds at most one copy of a chunk.
+    """Return how much content fits if each node or zone stores at most one copy of a chunk.
 
-    However large the n largest places are, they hold only n copies. The other copies must fit into the other places.
+    However big the n largest are, they can only store n copies. The remaining copies must fit in the rest.
     """
     largest_first = sorted(capacities, reverse=True)
     return min((sum(largest_first[n:]) // (copies - n) for n in range(copies)), default=0)
 
 
 def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) -> int:
-    """Return how much a node should free now. A read-only one counts as full: its disk may be smaller than it says."""
+    """Return how many bytes a node should free now.
+
+    A read-only node counts as full, because its disk may be smaller than it reports.
+    """
     limit = min(used_bytes, capacity_bytes) if is_read_only else capacity_bytes
     if used_bytes <= min(limit * PRESSED, limit - HEADROOM_BYTES):
         return 0
@@ -126,16 +137,22 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
 
 
 def pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> int:
-    """Return how much must be freed until enough nodes have space for new copies. `nodes`: used bytes and capacity."""
+    """Return how many bytes must be freed before enough nodes have space for new copies.
+
+    `nodes` lists each node's used bytes and capacity.
+    """
     excesses = sorted(excess_bytes(used, capacity, is_read_only=False) for used, capacity in nodes)
     return max(excesses[:copies], default=0)
 
 
 def unused_limit_bytes(quota_bytes: int) -> int:
-    """Return how much an account's deleted and discarded chunks may take when it uploads more. Each counts once."""
+    """Return how much space an account's deleted and discarded chunks may use when it uploads more.
+
+    Each chunk is counted once.
+    """
     return max(UNUSED_QUOTAS * quota_bytes, MIN_UNUSED_BYTES)
 
 
 def unchecked_bytes(quota_bytes: int) -> int:
-    """Return after how many uploaded bytes a gateway checks that limit again."""
+    """Return how many bytes an account can upload before a gateway rechecks `unused_limit_bytes`."""
     return unused_limit_bytes(quota_bytes) // CHECKS_PER_LIMIT

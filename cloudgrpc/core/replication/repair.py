@@ -1,4 +1,4 @@
-"""Plan which missing copies to create, from which node to which, and how fast."""
+"""Plan which missing copies to create, their source and target nodes, and how fast to copy them."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from cloudgrpc.core.replication.placement import Candidate, order, zone_key
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
-# Repair always keeps this share of its full rate, because missing copies must not wait until users are inactive.
+# The minimum fraction of its full rate that repair runs at. Missing copies must not have to wait until users are idle.
 MIN_PART = 0.25
-# After counting a range, the audit pauses 20 times as long as that took, so that a slow disk is not kept busy.
+# After counting a range, the audit pauses for 20 times as long as the count took, so that it doesn't keep a slow disk
+# busy.
 REST_PARTS = 20
 FIRST_SETBACK_S = 30.0
 LONGEST_SETBACK_S = 3600.0
@@ -25,16 +26,16 @@ class Shortage:
     chunk_id: str
     length: int
     checksum: str
-    # These nodes have a good copy.
+    # The nodes that have a good copy.
     holders: tuple[str, ...]
-    # These nodes must not get a copy, because they are about to delete theirs or have no storage to spare.
+    # The nodes that must not get a copy, because they're about to delete theirs or have no spare storage.
     barred: frozenset[str]
     missing: int
-    # This many of the missing copies may only go to zones without a copy.
+    # The number of missing copies that must go to zones without a copy.
     spread: int = 0
-    # The copies of these holders count, so their zones are occupied.
+    # The holders whose copies count, and whose zones are therefore taken.
     counted: tuple[str, ...] = ()
-    # This is false if enough copies are still readable, so that repair may be slow.
+    # False if enough copies are still readable, in which case repair can be slow.
     is_urgent: bool = True
 
 
@@ -57,9 +58,9 @@ def plan(
 ) -> list[CopyOrder]:
     """Return the copies to create: urgent ones first, then chunks with the fewest copies.
 
-    Chunks without an online copy or without a suitable target are skipped. `nodes` has the nodes that accept new
-    chunks, and `online` those from which copies can be read. `draw` returns a new random number in (0, 1). `zones` has
-    the zone of each node that is in one.
+    Chunks with no online copy or no suitable target are skipped. `nodes` contains the nodes that accept new chunks, and
+    `online` the nodes that copies can be read from. `draw` returns a new random number in (0, 1). `zones` maps node IDs
+    to zones, for nodes that have one.
     """
     orders = []
     planned: dict[str, int] = {}
@@ -89,31 +90,31 @@ def plan(
 
 
 def adapted(mib_s: float, busy: float) -> float:
-    """Return the rate for repair while users transfer files too. `mib_s` is the full rate.
+    """Return the repair rate, reduced for current user traffic. `mib_s` is the full rate.
 
-    `busy` is the share of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate, a
-    fully used one at a quarter of it.
+    `busy` is the fraction of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate,
+    and a fully loaded gateway at a quarter of it.
     """
     return mib_s * max(MIN_PART, 1 - busy)
 
 
 def rest_s(looked_s: float) -> float:
-    """Return the pause after the audit has counted a range, which took `looked_s`."""
+    """Return how long the audit pauses after spending `looked_s` counting a range."""
     return looked_s * REST_PARTS
 
 
 def setback_s(failures: int) -> float:
-    """Return how long to wait before copying a chunk again, after this number of failed attempts in a row."""
+    """Return how long to wait before copying a chunk again after this many consecutive failures."""
     return float(min(FIRST_SETBACK_S * 2 ** min(failures - 1, 20), LONGEST_SETBACK_S))
 
 
 def _targets(
     shortage: Shortage, candidates: Sequence[Candidate], taken: Collection[str], draw: Callable[[], float]
 ) -> list[Candidate]:
-    """Choose the nodes for the missing copies.
+    """Choose the target nodes for the missing copies.
 
-    `order` puts zones without a copy first, except for suspect nodes. Some copies are missing only because the existing
-    ones are in too few zones. These are never created in a zone that already has a copy.
+    `order` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the existing
+    ones are in too few zones, and these are never created in a zone that already has a copy.
     """
     zones = list(taken)
     targets: list[Candidate] = []

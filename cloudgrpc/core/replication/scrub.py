@@ -1,7 +1,7 @@
-"""Schedule scrubbing, so that each chunk of a node is read at least once in a given time span, and judge proofs.
+"""Schedule scrubbing so that each chunk on a node is read at least once per period, and evaluate proofs.
 
-A scrub pass reads a node's chunks in the order of their IDs. IDs are random, so the last one that was read shows the
-progress of the pass. The node does that itself, so the gateway also reads random chunks back: each is a proof.
+A scrub pass reads a node's chunks in ID order. IDs are random, so the last ID read shows how far the pass has got.
+Because the node scrubs itself, the gateway also reads back random chunks. Each of these spot checks is called a proof.
 """
 
 from __future__ import annotations
@@ -17,54 +17,55 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-# A pass runs within this share of the time span. The rest is a reserve in case the node is offline.
+# The fraction of the period that a pass is spread over. The rest is slack in case the node goes offline.
 PASS_PART = 0.8
 
-# One call reads this many chunks.
+# The number of chunks read per request.
 BATCH = 64
 
 BATCH_BYTES = 64 << 20
 
-# With this many proofs a node has earned its full share. They take a day at the default rate.
+# The number of proofs that a node must pass to earn its full share. This takes a day at the default rate.
 FULL_PROOFS = 288
 
-# Until then, it gives this many times as many proofs.
+# How many times more often a node is checked until it has earned its full share.
 NEW_RATE = 12
 
-# One failure may be a bad sector. A node that lacks a tenth of its chunks fails again within 50 proofs in 99.5 %.
+# A single failure may just be a bad sector. A node that is missing a tenth of its chunks has a 99.5% chance of failing
+# again within 50 proofs.
 OWED_AFTER_FAILURE = 50
 OWED_AFTER_DISTRUST = 100
 
-# Distrust needs two failures. With fewer lost chunks than that, stalls have caused it.
+# It takes two failures to distrust a node. If fewer chunks than that were lost, stalls caused the distrust.
 LOSSES_FOR_DISTRUST = 2
 
-# A distrusted node without chunks can pass no proof. It is put on probation when its distrust is this old.
+# A distrusted node with no chunks can't pass any proofs, so it's put on probation after this long.
 PROBATION_AFTER_US = DAY_US
 
 
 class ProofResult(Enum):
     PASSED = auto()
-    # The node said that it lacks the chunk, or sent other bytes.
+    # The node reported the chunk as missing, or returned the wrong bytes.
     LOST = auto()
-    # The node did not deliver the chunk in many attempts. Its line may be the cause.
+    # The node failed to deliver the chunk after many attempts, possibly because of its connection.
     STALLED = auto()
 
 
 @dataclass(frozen=True)
 class Trust:
-    """What a node's proofs have shown."""
+    """A node's trust state, based on its proof results."""
 
-    # The node has passed this many proofs since it was new or last failed one, up to FULL_PROOFS.
+    # The number of proofs passed since the node joined or last failed one, capped at FULL_PROOFS.
     proofs: int = 0
-    # If the node fails again before it has passed this many more, it is distrusted.
+    # The number of proofs that the node still has to pass. If it fails again before then, it's distrusted.
     owed: int = 0
-    # This many of its failures were lost chunks and no stalls, since it last owed nothing.
+    # The number of failures that were lost chunks rather than stalls, since `owed` was last 0.
     lost: int = 0
     is_distrusted: bool = False
 
     @property
     def has_only_stalled(self) -> bool:
-        """Return whether the node is distrusted although it may be honest, and merely have a bad line."""
+        """Whether the node is distrusted but may be honest and just have a bad connection."""
         return self.is_distrusted and self.lost < LOSSES_FOR_DISTRUST
 
     def after(self, result: ProofResult) -> Trust:
@@ -76,7 +77,7 @@ class Trust:
         return Trust(owed=OWED_AFTER_FAILURE, lost=lost)
 
     def on_probation(self) -> Trust:
-        """Return the trust in a node that gets the share of a new one, and is distrusted by its next failure."""
+        """Return the probation state: the node gets a new node's share, and is distrusted on its next failure."""
         return Trust(owed=OWED_AFTER_FAILURE, lost=self.lost)
 
     def _after_pass(self) -> Trust:
@@ -98,32 +99,32 @@ class Claim:
 
 @dataclass(frozen=True)
 class Verified:
-    """The result of reading chunks: for each one an error, or None if it is intact."""
+    """The result of reading chunks: an error for each chunk, or None if it's intact."""
 
     outcomes: Sequence[CloudError | None]
     bytes_read: int
 
 
 def position(after: str) -> float:
-    """Return the progress of a pass from 0 to 1. `after` is the last chunk ID that it read, or ""."""
+    """Return a pass's progress from 0 to 1. `after` is the last chunk ID read, or ""."""
     return int(after[:8], 16) / 2**32 if after else 0.0
 
 
 def wait_us(began_at: int, after: str, moment: int, span_us: float) -> float:
-    """Return the microseconds until a pass should continue; 0 or less if it is due.
+    """Return the microseconds until a pass should continue, or 0 or less if it's due now.
 
-    `span_us` is the time span in which each chunk is read once.
+    `span_us` is the period within which each chunk is read once.
     """
     return began_at + position(after) * span_us * PASS_PART - moment
 
 
 def next_pass_at(ended_at: int, span_us: float) -> float:
-    """Return when the next pass begins. This is early enough to read each chunk again within the time span."""
+    """Return when the next pass starts, early enough to read each chunk again within the period."""
     return ended_at + span_us * (1 - PASS_PART)
 
 
 def batch(claims: Sequence[Claim], max_bytes: int = BATCH_BYTES) -> Sequence[Claim]:
-    """Return the first chunks up to `max_bytes` in total, at least one."""
+    """Return the leading chunks that fit in `max_bytes`, and always at least one."""
     total = 0
     for number, claim in enumerate(claims):
         total += claim.length

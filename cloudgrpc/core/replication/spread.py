@@ -1,7 +1,6 @@
-"""Find missing and surplus copies, and copies that should move to another node, from the distribution of all copies.
+"""Analyse how copies are distributed to find missing copies, surplus copies and copies that should be moved.
 
-Chunks whose copies are on the same nodes form one group and are handled together. There are far fewer groups than
-chunks.
+Chunks stored on the same set of nodes are handled together as a group. There are far fewer groups than chunks.
 """
 
 from __future__ import annotations
@@ -15,32 +14,35 @@ from cloudgrpc.core.replication.placement import FIRST_SHARE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-# Extra copies for a node that is often away are made only on nodes that are emptier than the first share, and deleted
-# from nodes that are fuller than the second. The gap keeps a copy from being made each night and deleted each morning.
+# Fullness thresholds for the extra copies that cover for a frequently offline node. Extra copies are only created on
+# nodes below the first threshold, and are deleted from nodes above the second. The gap between the two prevents a copy
+# from being created every night and deleted every morning.
 MAKE_EXTRAS_BELOW = 0.7
 DELETE_EXTRAS_ABOVE = 0.8
 
 
 @dataclass(frozen=True)
 class Member:
-    """The state of a node, as far as the distribution of copies depends on it."""
+    """The parts of a node's state that affect how copies are distributed."""
 
     node_id: str
-    # This is the node's `placement.zone_key`.
+    # The node's `placement.zone_key`.
     zone: str
     is_online: bool
-    # The node is not draining.
+    # True unless the node is draining.
     is_staying: bool
-    # The node's good copies count, because it is trusted, is not draining, and is online or only briefly offline.
+    # Whether the node's good copies count as replicas. The node must be trusted, not draining, and either online or
+    # only briefly offline.
     counts: bool
-    # The node accepts new copies.
+    # Whether the node accepts new copies.
     takes: bool
     free_bytes: int
     used_bytes: int
     capacity_bytes: int
-    # The copies of an untrusted node are still tried, but nothing relies on them.
+    # Reads still try the copies on an untrusted node, but nothing relies on those copies.
     is_trusted: bool = True
-    # `core.nodes.absences` explains both. Only a node that is offline, and often away, is expected back.
+    # See `core.nodes.absences` for both flags. A node is only expected back if it's offline now and is frequently
+    # offline.
     is_often_away: bool = False
     is_expected_back: bool = False
     registered_at: int = 0
@@ -56,11 +58,11 @@ class Member:
 
 @dataclass(frozen=True)
 class Group:
-    """Needed chunks whose good copies are on the same nodes. `key` has their IDs, separated by commas."""
+    """Referenced chunks whose good copies are on the same set of nodes. `key` is the comma-separated node IDs."""
 
     key: str
     chunks: int
-    # This is the size of one copy of all the group's chunks.
+    # The total size of the group's chunks, counting one copy of each.
     size_bytes: int
 
     @property
@@ -70,26 +72,26 @@ class Group:
 
 @dataclass(frozen=True)
 class Survey:
-    """Where the good copies were when they were counted. Chunks without a good copy are in no group."""
+    """A snapshot of where the good copies were when last counted. Chunks with no good copy aren't in any group."""
 
     groups: Sequence[Group]
     members: Mapping[str, Member]
-    # Each chunk should have this many copies.
+    # The target number of copies per chunk.
     wanted: int
 
     def without(self, node_ids: Collection[str]) -> Survey:
-        """Return the survey as if these nodes were offline."""
+        """Return a copy of the survey with the given nodes marked as offline."""
         unread = {one: replace(self.members[one], is_online=False) for one in node_ids if one in self.members}
         return replace(self, members={**self.members, **unread})
 
     def without_targets(self, node_ids: Collection[str]) -> Survey:
-        """Return the survey as if these nodes took no new copies."""
+        """Return a copy of the survey in which the given nodes don't accept new copies."""
         closed = {one: replace(self.members[one], takes=False) for one in node_ids if one in self.members}
         return replace(self, members={**self.members, **closed})
 
     @property
     def lacks_copies(self) -> bool:
-        """Return whether repair could make a copy of some chunk."""
+        """Whether any chunk is missing a copy that repair could create."""
         return any(lacking(group.holders, self.members, self.wanted) for group in self.groups)
 
 
@@ -97,17 +99,17 @@ class Survey:
 class Lack:
     """The copies that each chunk of a group is missing."""
 
-    # This many existing copies count.
+    # The number of existing copies that count as replicas.
     counted: int
-    # This many copies are missing.
+    # The number of missing copies.
     copies: int
-    # This many more zones should have a copy.
+    # The number of additional zones that should have a copy.
     zones: int
-    # This is the largest free space on any node that could take a copy.
+    # The largest amount of free space on any node that could accept a copy.
     max_free_bytes: int
-    # This is false if enough copies are readable, although some are on draining nodes or share a zone.
+    # False if enough copies are readable, even if some are on draining nodes or share a zone.
     is_urgent: bool
-    # These nodes take copies, but have no storage to spare for one that only bridges another node's usual absence.
+    # Nodes that accept copies but are too full for one that only covers another node's routine downtime.
     too_full: frozenset[str] = frozenset()
 
     @property
@@ -117,7 +119,7 @@ class Lack:
 
 @dataclass(frozen=True)
 class Move:
-    """Copies of chunks in these groups that should move from one node to another."""
+    """A planned move of copies from one node to another. The chunks are chosen from `groups`."""
 
     source: str
     target: str
@@ -126,13 +128,13 @@ class Move:
 
 
 def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int) -> Lack | None:
-    """Return what a chunk is missing whose good copies are on the nodes `holders`, or None if it needs no copy.
+    """Return the shortfall for a chunk with good copies on `holders`, or None if it needs no more copies.
 
-    Return None too if no other node can take a copy, or if none of the holders is online.
+    Also return None if no other node can accept a copy, or if none of the holders is online.
 
-    A chunk may miss copies, or only zones, if its copies could be spread further. A holder `counts` if it is trusted,
-    not draining, and online or only briefly offline. A member `takes` if it accepts new copies. The result is urgent if
-    fewer than `wanted` copies can be read.
+    A chunk can be short of copies, or just short of zones if its copies could be spread more widely. A holder's copy
+    counts (`counts`) if the node is trusted, not draining, and either online or only briefly offline. Possible targets
+    are the members that accept new copies (`takes`). The result is urgent if fewer than `wanted` copies are readable.
     """
     holding = [members[node_id] for node_id in holders if node_id in members]
     if not any(member.is_online for member in holding):
@@ -145,11 +147,11 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     targets = [member for member in members.values() if member.takes and member.node_id not in holders]
     too_full: frozenset[str] = frozenset()
     if _is_whole_after_return(holding, wanted):
-        # The copy would only bridge a usual absence, so it must not take storage that customers may need.
+        # The copy would only cover routine downtime, so it must not use storage that customers may need.
         too_full = frozenset(member.node_id for member in targets if member.fullness >= MAKE_EXTRAS_BELOW)
         targets = [member for member in targets if member.node_id not in too_full]
     if not missing_copies:
-        # The chunk has enough copies, so a further one is only useful in another zone.
+        # The chunk already has enough copies, so another is only useful in a different zone.
         targets = [member for member in targets if member.zone not in covered_zones]
     if not targets:
         return None
@@ -160,7 +162,7 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     if not missing_copies and not missing_zones:
         return None
 
-    # A copy on a draining node does not count, but it can still be read.
+    # A copy on a draining node doesn't count as a replica, but it's still readable.
     readable = [member for member in holding if member.counts or (member.is_online and member.is_trusted)]
     return Lack(
         counted=len(counted),
@@ -173,7 +175,7 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
 
 
 def _is_whole_after_return(holders: Sequence[Member], wanted: int) -> bool:
-    """Return whether a chunk waits for a node that is expected back, and then has all its copies."""
+    """Return whether a holder is expected back online and the chunk will then have all its copies."""
     awaited = [member for member in holders if member.is_expected_back]
     present = [member for member in holders if member.counts and not member.is_expected_back]
     return bool(awaited) and len(present) + len(awaited) >= wanted
@@ -182,12 +184,13 @@ def _is_whole_after_return(holders: Sequence[Member], wanted: int) -> bool:
 def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) -> list[str]:
     """Return the nodes whose copies can be deleted, provided that the other copies are intact.
 
-    Copies on draining nodes go first, then those in zones with another copy, then those on the fullest node. At least
-    `wanted` copies remain on online nodes that are not draining, in as many zones as possible. Copies on offline nodes
-    are left alone: they do not count, and nobody can verify them. Those on distrusted nodes stay until a drain.
+    Copies on draining nodes are chosen first, then copies that share a zone with another copy, then the copy on the
+    fullest node. At least `wanted` copies remain on online nodes that aren't draining, in as many zones as possible.
+    Copies on offline nodes are left alone, because they don't count and can't be verified. Copies on untrusted nodes
+    are kept until the node is drained.
 
-    A copy on a node that is often away stays as an extra one, beside the `wanted` copies on other nodes. A chunk loses
-    such extra copies only on nodes that are short of space.
+    A copy on a frequently offline node is kept as an extra, in addition to the `wanted` copies on other nodes. Extra
+    copies are only deleted from nodes that are low on space.
     """
     there = [members[node_id] for node_id in sorted(holders) if node_id in members and members[node_id].is_online]
     keepers = [member for member in there if member.is_staying and member.is_trusted]
@@ -206,7 +209,7 @@ def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) 
 
 
 def _dispensable(keepers: Sequence[Member], wanted: int) -> list[Member]:
-    """Return the nodes of which any one may lose its copy. There are more `keepers` than wanted."""
+    """Return the candidates for deleting a single copy. There must be more `keepers` than `wanted`."""
     steady = [member for member in keepers if not member.is_often_away]
     if len(steady) > wanted:
         return [member for member in steady if _keeps_zones_without(member, steady, wanted)]
@@ -215,22 +218,23 @@ def _dispensable(keepers: Sequence[Member], wanted: int) -> list[Member]:
 
 
 def _keeps_zones_without(leaving: Member, holders: Sequence[Member], wanted: int) -> bool:
-    """Return whether a chunk stays in enough zones without this copy, so that repair will not make it again."""
+    """Return whether a chunk spans enough zones without this copy, so that repair won't recreate it."""
     zones_before = {member.zone for member in holders}
     zones_after = {member.zone for member in holders if member is not leaving}
     return len(zones_after) >= min(wanted, len(zones_before))
 
 
 def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = None) -> Move | None:
-    """Return what to move from a fuller node to an emptier one, or None if the nodes are balanced.
+    """Plan the next move from a fuller node to an emptier one, or return None if the nodes are balanced.
 
-    The fullness of the two nodes must differ by more than `gap` (0 to 1). It is calculated from the good copies in the
-    survey. The nodes' own reports would be out of date, and would include chunks that are about to be deleted.
+    The two nodes must differ in fullness by more than `gap` (0 to 1). Fullness is calculated from the good copies in
+    the survey, because the usage that nodes report would be out of date and would include chunks that are about to be
+    deleted.
 
-    No move takes a node past the mean fullness of all nodes, so nothing moves back later. A chunk is only moved if
-    its copy on the fuller node is then the surplus one. A new node is filled only to the part of the mean that it has
-    `earned`. A node that is often away gets copies from a steady one only if that is short of space, because repair
-    would make them again during its next absence.
+    A move never takes a node past the mean fullness of all nodes, so nothing has to be moved back later. A chunk is
+    only moved if that makes its copy on the fuller node the surplus one. A new node is only filled to the fraction of
+    the mean given in `earned`. A frequently offline node only receives copies from a reliable node if the reliable node
+    is low on space, because repair would recreate those copies the next time the target goes offline.
     """
     members = _by_copies(survey)
     staying = [member for member in members.values() if member.is_online and member.is_staying and member.is_trusted]
@@ -262,12 +266,12 @@ def _by_copies(survey: Survey) -> dict[str, Member]:
 
 
 def _movable(survey: Survey, members: Mapping[str, Member], source: str, target: str) -> list[Group]:
-    """Return the groups of chunks that can move from the node `source` to the node `target`.
+    """Return the groups of chunks that can be moved from `source` to `target`.
 
-    A move is a new copy followed by the deletion of a surplus one. So a group qualifies only if the copy on `source`
-    would then be the one surplus copy.
+    A move creates a new copy and then deletes a surplus one, so a group only qualifies if the copy on `source` would
+    become the only surplus copy.
     """
-    # A move leaves the number of copies as it is, so the rule for extra copies does not apply.
+    # A move doesn't change the number of copies, so the rule for extra copies doesn't apply.
     members = {node_id: replace(member, is_often_away=False) for node_id, member in members.items()}
     return [
         group

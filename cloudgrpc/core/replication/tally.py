@@ -1,4 +1,4 @@
-"""Add up chunks by the nodes that hold them, and judge the sums by the present state of the nodes."""
+"""Total up chunks by the nodes that store them, and evaluate those totals against the nodes' current state."""
 
 from __future__ import annotations
 
@@ -10,30 +10,30 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.replication.spread import Member
 
-# The chunks without a good copy have this as their holders.
+# The holders key for chunks that have no good copy.
 NOBODY = ""
 
 
 @dataclass(frozen=True)
 class Tally:
-    """The sums of some chunks. They report and they direct work, but never decide a deletion."""
+    """Totals for a set of chunks. They're used for reporting and to direct work, but never to decide on a deletion."""
 
-    # Files need this many chunks.
+    # The number of chunks that files refer to.
     chunks: int = 0
-    # This is the size of one copy of those chunks.
+    # The total size of those chunks, counting one copy of each.
     size_bytes: int = 0
-    # This many of those chunks can be made again.
+    # The number of those chunks that are previews, which can be regenerated.
     previews: int = 0
-    # Only older versions and the trash need this part of `size_bytes`.
+    # The part of `size_bytes` that's only used by previous versions and the trash.
     history_bytes: int = 0
-    # This many needed chunks are not encrypted.
+    # The number of referenced chunks that aren't encrypted.
     unsealed: int = 0
     bytes_unsealed: int = 0
-    # Compression saves this many bytes in one copy of the needed chunks.
+    # The bytes saved by compression, counting one copy of each referenced chunk.
     saved_bytes: int = 0
-    # This is the size of all copies of the chunks that no file needs.
+    # The total size of all copies of unreferenced chunks.
     deleted_bytes: int = 0
-    # This many files are outside the trash. No node holds an entry, so they count for NOBODY.
+    # The number of files outside the trash. Entries aren't stored on nodes, so they're counted under `NOBODY`.
     files: int = 0
 
     def __add__(self, other: Tally) -> Tally:
@@ -49,25 +49,25 @@ NOTHING = Tally()
 
 @dataclass
 class Redundancy:
-    """How many of the chunks that files need have all, some or none of their copies."""
+    """How many referenced chunks have all, some or none of their copies."""
 
-    # This many chunks have all wanted copies on trusted online nodes.
+    # Chunks that have the target number of copies on trusted online nodes.
     whole: int = 0
-    # This many of the whole chunks have their copies in fewer zones than they could.
+    # Fully replicated chunks whose copies span fewer zones than they could.
     together: int = 0
-    # This many chunks have fewer copies than wanted.
+    # Chunks with fewer copies than the target.
     missing: int = 0
-    # This many of those have all their good copies on offline nodes.
+    # Under-replicated chunks whose good copies are all on offline nodes.
     unreachable: int = 0
-    # This many chunks have no good copy on any node.
+    # Chunks with no good copy on any node.
     lost: int = 0
     copies_missing: int = 0
     bytes_missing: int = 0
-    # This field and the next two mean the same as in `pool.DiskUse`.
+    # See `pool.DiskUse` for this field and the next two.
     live_bytes: int = 0
     history_bytes: int = 0
     replica_bytes: int = 0
-    # Compression saves this many bytes in all copies.
+    # The bytes saved by compression across all copies.
     saved_bytes: int = 0
 
 
@@ -76,13 +76,14 @@ def total(tallies: Iterable[Tally]) -> Tally:
 
 
 def redundancy(tallies: Mapping[str, Tally], members: Mapping[str, Member], wanted: int) -> Redundancy:
-    """Count how many needed chunks have all, some or none of their copies, for the cluster's status.
+    """Count how many referenced chunks have all, some or none of their copies, for the cluster status.
 
-    Each key of `tallies` lists the IDs of the nodes with a good copy, separated by commas. `members` has all nodes, so
-    a holder that it lacks was removed. `sound` has the zone of each copy on a trusted online node. `whole` counts the
-    chunks with `wanted` such copies, and `together` those of them that could be in more zones.
+    Each key of `tallies` is the comma-separated IDs of the nodes with a good copy. `members` contains every node, so a
+    holder that isn't in it has been removed. A chunk is fully replicated (`whole`) if it has `wanted` copies on trusted
+    online nodes. `together` counts the fully replicated chunks that could span more zones.
 
-    Every file can be read without its previews, and lost ones are made again. So they are never lost or unreachable.
+    Previews never count as lost or unreachable, because files can be read without them and lost previews are
+    regenerated.
     """
     found = Redundancy()
     zones = min(wanted, len({one.zone for one in members.values() if one.is_staying}))

@@ -1,1 +1,1 @@
-"""Rules for sharing: the consent of the receiver, and the lists of addresses that people paste."""
+"""Sharing rules: recipient consent, and parsing pasted lists of email addresses."""

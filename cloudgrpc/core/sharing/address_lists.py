@@ -1,4 +1,4 @@
-"""Find the e-mail addresses in a list that somebody pasted from a mail, a chat or a spreadsheet."""
+"""Extract email addresses from a list pasted from an email, a chat or a spreadsheet."""
 
 from __future__ import annotations
 
@@ -21,30 +21,31 @@ _QUOTED = re.compile(r'"([^"]*)"(\s*<)?')
 _BRACKETED = re.compile(r"<([^<>]*)>")
 _WORD = re.compile(r"[^\s,;:|()\[\]<>]+")
 
-# In a word without @, a domain hints at a mistyped address.
+# A word that ends in a domain but has no @ is probably a mistyped address.
 _DOMAIN = re.compile(r"\w\.[a-z]{2,}\Z")
 
-# This finds an address without the quotes, bullets, emoji and marks for bold around it.
+# Captures an address without any surrounding quotes, bullets, emoji or bold markers.
 _INNER = re.compile(r"[^\w+@]*+([^@]*+@.*[^\W_])")
 
-# This finds a line such as "1.name@…", whose number may also be a part of the address.
+# Matches a line such as "1.name@...", where the number could be a list marker or part of the address.
 _NUMBERED = re.compile(r"^ *\d{1,3}[.-][^\s@,;:|()\[\]<>\"]+@", re.MULTILINE)
 
-# This finds an address that a phone has broken, by putting a space after a dot.
+# Matches an address that a phone has broken by inserting a space after a dot.
 _BROKEN = re.compile(r"(?<!\S)[a-z]{2,}\. [^\s,;<]+@[^\s,;]+")
 
-# This finds a word and an address with a space, comma or semicolon between them, which may be a mistyped dot.
+# Matches a word and an address separated by a space, comma or semicolon, which could be a mistyped dot.
 _SPLIT = re.compile(
     r"""(?<![^\s,;:|("'])(?P<word>\w[\w.'+-]{0,63}+)(?P<gap>[^\S\t]*+[,;]?+[^\S\t]*+)(?<=[\s,;])"""
     r"""(?P<mailbox>[\w.'+-]{1,64}+)@[^\s,;"|()<>]++(?![^<>]*+>|"?\s*<)"""
 )
 
-# This finds a cell of a CSV file that has line breaks, and at most one address, which is not on its first line.
+# Matches a multi-line CSV cell that contains at most one address, and none on its first line.
 _TALL_CELL = re.compile(r'(?<![^\n\t,;])"[^"@\n]*+\n[^"@]*+@?[^"@]*+"(?![^\r\n\t,;])')
 
 _NAME = re.compile(r"[^\W\d_][\w'.-]*[ ,;]+\Z")
 
-# This finds an address with a dot for its @. A country's ending needs a second dot, because "jean.de" may begin a name.
+# Matches an address with a dot typed instead of the @. A country-code domain needs a second dot, because "jean.de"
+# could be the start of a name.
 _MISTYPED_ADDRESS = re.compile(r"\.(com|org|net|[\w-]+\.[a-z]{2})\Z")
 _CONJUNCTIONS = frozenset({"and", "or", "et", "ou"})
 
@@ -53,19 +54,19 @@ _PLAIN = {"\u2019": "'", "\uff0c": ",", "\uff1b": ";", "\uff20": "@", "&lt;": "<
 
 @dataclass(frozen=True)
 class AddressList:
-    """The addresses as they are stored, and the parts of the text in which none was found. Neither has repeats."""
+    """The normalised addresses, and the parts of the text that couldn't be parsed. Neither list has duplicates."""
 
     emails: list[str]
     unclear: list[str]
 
 
 def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> AddressList:
-    """Return the addresses in a pasted text, and the parts that the sender must correct.
+    """Return the addresses in pasted text, along with the parts that the user needs to correct.
 
-    Names beside an address are ignored. A doubtful address is reported as unclear instead of guessed, because a wrong
-    guess would share files with a stranger. That covers lists such as "1.name@…", an address with a space after a dot,
-    a name that is glued to an address, and a word that may be the first part of one. `field` names the request's
-    field in errors.
+    Names next to an address are ignored. An ambiguous address is reported as unclear rather than guessed, because a
+    wrong guess would share files with the wrong person. This applies to numbered lists such as "1.name@...", an address
+    with a space after a dot, a name joined to an address, and a word that could be the first part of an address.
+    `field` is the request field to name in errors.
 
     Raises: InvalidField if the list is empty or too long.
     """
@@ -103,7 +104,7 @@ def parse(text: str, field: str, max_addresses: int = MAX_ADDRESSES) -> AddressL
 
 
 def _plain(text: str) -> str:
-    # Invisible characters are dropped, because phones add direction marks.
+    # Strip invisible characters, because phones insert text direction marks.
     visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
     for typed, plain in _PLAIN.items():
         visible = visible.replace(typed, plain)
@@ -111,24 +112,24 @@ def _plain(text: str) -> str:
 
 
 def _shape(line: str) -> tuple[str, int]:
-    """Return the sign between the cells of a line, and how often it stands outside quotes."""
+    """Return the line's cell separator, and how many times it appears outside quotes."""
     bare = _QUOTED.sub("", line)
     separator = next((sign for sign in "\t;" if sign in bare), ",")
     return separator, bare.count(separator)
 
 
 def _table_shape(lines: list[str]) -> tuple[str, int] | None:
-    """Return the shape that most lines have, if they are the rows of a table."""
+    """Return the usual separator and separator count if the lines form a table, or None otherwise."""
     rows = [line for line in lines if line.strip()]
     shapes = Counter(map(_shape, rows))
-    # Several addresses with the same typing error look like two columns, but have no heading and no capital.
+    # Several addresses with the same typo look like a two-column table, but have no header row or capitalised names.
     has_names = any("@" not in row or not row[0].islower() or _shape(row)[1] > 1 for row in rows)
     usual = [shape for shape, count in shapes.items() if count > 1 and 2 * count >= len(rows)]
     return min(usual) if usual and has_names else None
 
 
 def _without_split_addresses(line: str, table: tuple[str, int] | None) -> tuple[str, list[str]]:
-    """Return a line without the addresses that a typing error may have split, and these addresses."""
+    """Remove addresses that a typo may have split. Return the rest of the line, and the removed text."""
     separator = table[0] if table and _shape(line) == table else "\t"
     split = [found for found in _SPLIT.finditer(line) if _is_split(found, separator)]
     rest = line
@@ -138,10 +139,11 @@ def _without_split_addresses(line: str, table: tuple[str, int] | None) -> tuple[
 
 
 def _is_split(found: re.Match[str], separator: str) -> bool:
-    """Return whether the word before an address may be its first part, as in `marie abena@example.org`.
+    """Return whether the word before an address could be part of it, as in `marie abena@example.org`.
 
-    The word is rather a name if it stands in another cell, if the address repeats it, or if it ends a full name.
-    A word that has already stood in the line, as in `Marie Abena;Marie Abena@example.org`, does not end the name.
+    The word is treated as a name instead if it's in a different cell, if the address repeats it, or if it completes a
+    full name. A word that appeared earlier in the line, as in `Marie Abena;Marie Abena@example.org`, doesn't count as
+    completing a name.
     """
     word = found["word"]
     before = found.string[: found.start()]
@@ -168,7 +170,10 @@ def _letters(word: str) -> str:
 
 
 def _candidates(line: str) -> list[str]:
-    """Return what should be an address. A line with one at most, or with tabs, is one person with any name."""
+    """Return the strings in a line that are meant to be addresses.
+
+    A line with tabs, or with at most one address, is treated as a single person, whatever their name contains.
+    """
     line = _MAILTO.sub(lambda found: unquote(found[1]), line)
     line = _QUOTED.sub(_unquoted, line)
     separator = ";" if ";" in line else ","
@@ -177,7 +182,7 @@ def _candidates(line: str) -> list[str]:
 
 
 def _unquoted(found: re.Match[str]) -> str:
-    """Drop the name before a bracket, which may look like another address. Other quotes are those of a CSV file."""
+    """Strip CSV quotes, or drop a quoted name before "<", which could be mistaken for another address."""
     if found[2]:
         return "<"
     quoted = found[1]
@@ -187,11 +192,11 @@ def _unquoted(found: re.Match[str]) -> str:
 
 
 def _of_person(text: str) -> list[str]:
-    """Return what may be addresses in the text about one person, such as `Jean Dupont <jean@example.org>`.
+    """Return the candidate addresses in one person's entry, such as `Jean Dupont <jean@example.org>`.
 
-    Splitting puts the contents of angle brackets at the odd places. Outside them, a word counts if it has an @, or ends
-    like a domain and so may be a mistyped address. A text without any @ is returned whole, so that the caller reports
-    it as unclear.
+    After splitting, the contents of angle brackets are at the odd indexes. Outside the brackets, a word is a candidate
+    if it contains an @, or if it ends in a domain and so could be a mistyped address. Text with no @ is returned whole,
+    so that the caller reports it as unclear.
     """
     parts = _BRACKETED.split(text.replace('"', " "))
     found = []
@@ -200,7 +205,7 @@ def _of_person(text: str) -> list[str]:
             found.append(part.strip().strip("'").strip())
         else:
             words = map(_bare, _WORD.findall(part))
-            # A text that is followed by a bracket is a person's name.
+            # Text before an angle bracket is the person's name.
             is_name = at + 1 < len(parts)
             found += [word for word in words if "@" in word or (_DOMAIN.search(word) and not is_name)]
     if any("@" in one for one in found):
@@ -211,10 +216,10 @@ def _of_person(text: str) -> list[str]:
 def _bare(word: str) -> str:
     if not (inner := _INNER.match(word)):
         return word.strip("'.")
-    # A chat writes _italic_ text between underscores, which are not part of the address.
+    # Chat apps mark _italic_ text with underscores, which aren't part of the address.
     return inner[1].lstrip("_") if "_" in word[inner.end() :] else inner[1]
 
 
 def _is_glued(candidate: str) -> bool:
-    """Return whether a sign that no usual address has joins a name to it, as in Carl=c@example.org."""
+    """Return whether an unusual character joins a name to the address, as in Carl=c@example.org."""
     return any(sign in "=/" or (not sign.isascii() and unicodedata.category(sign)[0] in "PS") for sign in candidate)

@@ -1,14 +1,14 @@
-"""Name the answers that a person can give to the shares of somebody else.
+"""The ways a recipient can respond to someone else's shares.
 
-A share gives access whatever the answer is. The answer decides only where the share is listed, so that a stranger
-cannot put files on somebody's devices.
+A share grants access regardless of the response. Consent only controls where the share is listed, so that an unknown
+sender can't put files on the recipient's devices.
 """
 
 # The share is listed everywhere, and sync apps download it.
 ACCEPTED = "accepted"
 
-# The receiver has not answered yet. The share is listed as a request, and sync apps do not see it.
+# The recipient hasn't responded yet. The share is listed as a request, and sync apps don't see it.
 WAITING = "waiting"
 
-# The share is listed nowhere.
+# The share isn't listed anywhere.
 BLOCKED = "blocked"

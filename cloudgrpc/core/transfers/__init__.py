@@ -1,1 +1,1 @@
-"""The division of files into chunks, and digests of their contents."""
+"""Split files into chunks, and compute content digests."""

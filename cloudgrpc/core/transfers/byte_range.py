@@ -1,4 +1,4 @@
-"""Read the Range header of HTTP: which part of a file a client requests."""
+"""Parse the HTTP Range header, which says which part of a file the client wants."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ ONE_RANGE = re.compile(r"\s*bytes\s*=\s*([0-9]{0,19})\s*-\s*([0-9]{0,19})\s*\Z",
 
 
 def requested_range(header: str, size: int) -> range | None:
-    """Return the requested bytes of a file of this size. The result is empty if the file has none of them.
+    """Return the requested byte range for a file of this size, or an empty range if it's unsatisfiable.
 
-    Return None if the whole file is to be sent: without a range, after a malformed one, and for several ranges at once,
-    which RFC 9110 lets servers ignore.
+    Return None if the whole file should be sent: when the header is missing or malformed, or when it has multiple
+    ranges, which RFC 9110 allows servers to ignore.
     """
     found = ONE_RANGE.match(header)
     if found is None or not size:

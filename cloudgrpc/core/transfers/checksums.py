@@ -1,6 +1,6 @@
-"""Compute the checksums that WebDAV clients compare, and check those that a sender states.
+"""Compute the checksums that WebDAV clients compare, and verify the ones that a client declares.
 
-They are SHA-1 and MD5, because such clients know no better ones. The gateway itself relies only on the digest.
+We use SHA-1 and MD5 because these clients don't support anything better. The gateway itself relies only on the digest.
 """
 
 from __future__ import annotations
@@ -13,20 +13,21 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import ChecksumWrong
 
 if TYPE_CHECKING:
-    # Algorithms with their values in lower-case hex.
+    # Pairs of an algorithm name and a checksum in lower-case hex.
     Stated = tuple[tuple[str, str], ...]
 
 SHOWN = ("SHA1", "MD5")
 
-# These are all the algorithms that ownCloud's clients send.
+# Checksum lengths for all the algorithms that ownCloud clients send.
 HEX_DIGITS = {"SHA1": 40, "MD5": 32, "SHA256": 64, "SHA3-256": 64, "ADLER32": 8}
 
-# Checksums cost ten times as much as the digest. Up to this size that is less than fetching the content again later.
+# Checksums cost ten times as much to compute as the digest. Up to this size, that's still cheaper than fetching the
+# content again later.
 CHEAP_BYTES = 32 << 10
 
 
 class _Adler32:
-    """Adler-32 with the methods of a hash of hashlib."""
+    """Adler-32 with the interface of a hashlib hash object."""
 
     def __init__(self) -> None:
         self._value = zlib.adler32(b"")
@@ -42,7 +43,7 @@ class _Adler32:
 
 
 class Checksums:
-    """The checksums of the bytes that were added so far. `stated`: those that the sender has announced."""
+    """Running checksums of the bytes added so far. `stated` has the checksums that the client declared."""
 
     def __init__(self, stated: Stated = ()) -> None:
         self._stated = stated
@@ -61,31 +62,32 @@ class Checksums:
         return other
 
     def expect(self, stated: Stated) -> bool:
-        """Replace the stated checksums, and return whether all of their algorithms are being computed."""
+        """Replace the declared checksums, and return whether all their algorithms are being computed."""
         self._stated = stated
         return dict(stated).keys() <= self._hashes.keys()
 
     @property
     def text(self) -> str:
-        """The checksums as the property oc:checksums has them."""
+        """The checksums in the format of the oc:checksums property."""
         return " ".join(f"{name}:{self._hashes[name].hexdigest()}" for name in SHOWN)
 
     def check(self, file_name: str) -> None:
-        """Compare with the stated checksums. Raises: ChecksumWrong."""
+        """Verify the content against the declared checksums. Raises: ChecksumWrong."""
         for name, stated in self._stated:
             if self._hashes[name].hexdigest() != stated:
                 raise ChecksumWrong(name=file_name, algorithm=name)
 
 
 def for_upload(size_bytes: int, stated: Stated | None) -> Checksums | None:
-    """Return what hashes an upload on its way, or None if that can wait until somebody asks."""
+    """Return a hasher to run during an upload, or None if the checksums can be computed on demand later."""
     return Checksums(stated or ()) if stated is not None or size_bytes <= CHEAP_BYTES else None
 
 
 def of_unreadable(version_id: str) -> str:
-    """Return checksums that no file has, for a content that cannot be read now.
+    """Return placeholder checksums that match no file, for content that can't be read at the moment.
 
-    rclone takes a file without checksums for equal to any other of its size, and then overwrites that one.
+    rclone treats a file without checksums as identical to any other file of the same size, and then overwrites that
+    other file.
     """
     value = hashlib.sha256(f"unreadable {version_id}".encode()).hexdigest()
     return " ".join(f"{name}:{value[: HEX_DIGITS[name]]}" for name in SHOWN)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-# Each chunk takes one call to a node. Measured: with 4 MiB chunks, a node needs half as much CPU time per GiB as with
-# 1 MiB chunks.
+# Each chunk takes one request to a node. In measurements, a node used half as much CPU time per GiB with 4 MiB chunks
+# as with 1 MiB chunks.
 CHUNK_BYTES = 4 << 20
 
 # Files up to this size pass through the gateway, because tickets would cost more than they save.
@@ -11,5 +11,5 @@ DIRECT_BYTES = 8 << 20
 
 
 def chunk_count(size: int, chunk_bytes: int = CHUNK_BYTES) -> int:
-    """Return the number of chunks of a file. An empty file has none."""
+    """Return the number of chunks in a file. An empty file has none."""
     return -(-size // chunk_bytes)

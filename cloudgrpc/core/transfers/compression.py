@@ -1,4 +1,4 @@
-"""Compress a chunk with zstd if that is worth it, and decompress it within its known length."""
+"""Compress chunks with zstd when it's worthwhile, and decompress them without exceeding their known length."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ if TYPE_CHECKING:
 # Level 3 saved at most 1.5 percentage points more than this level.
 LEVEL = 1
 
-# A shorter chunk is not compressed, because it takes one block of a disk anyway.
+# Smaller chunks aren't compressed, because they take up one disk block anyway.
 MIN_BYTES = 4 << 10
 
 # Compression is worthwhile if it shrinks a chunk to at most this fraction of its length.
 MAX_SHARE = 0.9
 
-# A chunk is sampled in several places, because photos begin with text, and documents contain photos.
+# A chunk is sampled in several places, because photos start with text and documents contain photos.
 SAMPLES = 4
 SAMPLE_BYTES = 16 << 10
 
-# The window is 4 MiB, so that no frame asks for more memory than a chunk has.
+# A 4 MiB window, so that no frame can require more memory than the size of a chunk.
 WINDOW_LOG = 22
 
 
 def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:
-    """Return the joined parts as a zstd frame, or None unless that saves a tenth. A sample is tried first."""
+    """Compress the parts into one zstd frame, or return None if that saves under 10%. Try a sample first."""
     length = sum(map(len, parts))
     if length < MIN_BYTES:
         return None
@@ -41,9 +41,9 @@ def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:
 
 
 def decompressed(frame: bytes | memoryview, length: int, piece_bytes: int) -> list[memoryview] | None:
-    """Return a frame's content in pieces of `piece_bytes`, or None unless it has exactly `length` bytes.
+    """Decompress a frame into pieces of `piece_bytes`. Return None unless it has exactly `length` bytes.
 
-    At most one byte more is unpacked, and the window is limited, so that a crafted frame cannot exhaust the memory. The
+    At most one extra byte is decompressed and the window size is limited, so a crafted frame can't exhaust memory. The
     caller treats None as a corrupt chunk.
     """
     reader = zstd.ZstdDecompressor(options={zstd.DecompressionParameter.window_log_max: WINDOW_LOG})
@@ -66,10 +66,10 @@ def _smaller(data: bytes) -> bytes | None:
 
 
 def _samples(parts: Sequence[bytes | memoryview], length: int) -> Iterator[bytes | memoryview]:
-    """Yield the middle of each of SAMPLES equal sections, without joining all parts.
+    """Yield a sample from the middle of each of `SAMPLES` equal sections, without joining the parts.
 
-    A quick compression of these samples shows whether the whole chunk is worth compressing. `start` is the sample's
-    offset from the beginning of the present part, and is negative if the sample began in an earlier one.
+    Compressing these samples is a quick way to tell whether the whole chunk is worth compressing. `start` is the
+    sample's offset within the current part, and is negative if the sample started in an earlier part.
     """
     section = length // SAMPLES
     for number in range(SAMPLES):

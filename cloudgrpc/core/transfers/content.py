@@ -1,4 +1,4 @@
-"""Compute the digest of a file's content chunk by chunk, and remember which chunks it covers."""
+"""Compute a file's content digest chunk by chunk, and track which chunks it covers."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 
 
 class Content:
-    """The digest of a file's content, from its first chunk to the last one added.
+    """A running digest of a file's content, from the first chunk to the last one added.
 
-    A second digest covers the IDs of these chunks. IDs are never reused, so `is_of` can check later whether the file
-    still has the same chunks. `checksums`: also gets the bytes.
+    A second digest covers the IDs of those chunks. IDs are never reused, so `is_of` can later check whether the file
+    still has the same chunks. If `checksums` is given, it's updated with the same bytes.
     """
 
     def __init__(self, checksums: Checksums | None = None) -> None:
         self._checksums = checksums
-        # This is the position of the next chunk.
+        # The position of the next chunk.
         self.position = 0
         self._bytes = blake3()
         self._ids = blake3()
@@ -51,11 +51,11 @@ class Content:
         return self._checksums.text if self._checksums else ""
 
     def expect(self, stated: Stated) -> bool:
-        """Take checksums that the sender states late. Return False if they were not all computed from the start."""
+        """Accept checksums that the client declares late. Return False unless all were computed from the start."""
         return self._checksums is not None and self._checksums.expect(stated)
 
     def check_stated(self, file_name: str) -> None:
-        """Compare with the checksums that the sender has stated. Raises: ChecksumWrong."""
+        """Verify the content against the checksums that the client declared. Raises: ChecksumWrong."""
         if self._checksums:
             self._checksums.check(file_name)
 
@@ -66,7 +66,7 @@ class Content:
 
 @dataclass(frozen=True)
 class ReportedContent:
-    """The digests that a client reports of a content that it has encrypted itself."""
+    """The digests that a client reports for content it encrypted itself."""
 
     digest: str
     chunk_ids_digest: bytes

@@ -1,9 +1,10 @@
-"""Decide how the parts of an upload, which have any size and come in any order, become the chunks of a file.
+"""Map the parts of a multipart upload, which can be any size and arrive in any order, to a file's chunks.
 
-All chunks of a file but the last have CHUNK_BYTES, and each is encrypted for its position. So a part is cut where it
-will probably lie in the file. If it begins inside a chunk, it takes over the last bytes of the part before it: its
-lead. Parts that come in order thus leave the file's chunks ready. After a wrong guess, `arrange` finds the chunks that
-must be put together from others.
+Every chunk except the last is `CHUNK_BYTES` long, and each is encrypted for its position in the file. A part is
+therefore split into chunks based on a guess at its final offset. If it starts in the middle of a chunk, it's prefixed
+with the last bytes of the previous part, which are called its "lead". When parts arrive in order, this produces the
+file's final chunks directly. If a guess was wrong, `arrange` finds the chunks that have to be assembled from other
+chunks.
 """
 
 from __future__ import annotations
@@ -17,24 +18,24 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-# If the numbers of parts are further apart than this, they count something else than parts, such as bytes.
+# If part numbers are further apart than this, they must be counting something other than parts, such as bytes.
 MAX_GAP = 1000
 
 
 @dataclass(frozen=True)
 class Part:
-    """One try to send a part."""
+    """One attempt to upload a part."""
 
-    # The parts are joined in the order of their numbers.
+    # The part number, which determines the order in which parts are joined.
     number: int
-    # The client has chosen this name.
+    # The name chosen by the client.
     name: str
     size_bytes: int
-    # The part was guessed to lie at this offset in the file.
+    # The part's guessed offset in the file.
     start_bytes: int
-    # The part's first chunk begins with the bytes of this chunk, its lead. It is "" if the part has no lead.
+    # The ID of the lead (the chunk whose bytes start this part's first chunk), or "" if there isn't one.
     lead_id: str
-    # This is `UploadChunk.position` of the part's first chunk. An upload uses no slot twice.
+    # The `UploadChunk.position` of the part's first chunk. Slots are never reused within an upload.
     first_slot: int
     is_whole: bool = False
 
@@ -48,7 +49,7 @@ class Part:
 
     @property
     def positions(self) -> range:
-        """Return the positions for which its chunks are encrypted."""
+        """The file positions that the part's chunks are encrypted for."""
         first = self.start_bytes // CHUNK_BYTES
         return range(first, chunk_count(self.end_bytes) if self.size_bytes else first)
 
@@ -59,7 +60,7 @@ class Part:
 
 @dataclass(frozen=True)
 class Cut:
-    """Some bytes of the chunk in a slot."""
+    """A byte range within the chunk stored in a slot."""
 
     slot: int
     start: int
@@ -68,14 +69,14 @@ class Cut:
 
 @dataclass(frozen=True)
 class Arranged:
-    """A chunk of the file: the bytes of which it consists, and the slot that has exactly these already, if any."""
+    """A chunk of the final file: its byte ranges, and the slot that already stores exactly those bytes, if any."""
 
     cuts: list[Cut]
     ready_slot: int | None
 
 
 def guess_start(number: int, size_bytes: int, others: Iterable[Part]) -> int:
-    """Return where a part will probably lie. Those that have not come yet are taken to be as large as the others."""
+    """Guess a part's offset in the file, assuming that missing parts are the same size as the others."""
     before = max((part for part in others if part.number < number), key=lambda part: part.number, default=None)
     missing = number - (before.number if before else 0) - 1
     each_bytes = max(size_bytes, before.size_bytes if before else 0)
@@ -83,11 +84,11 @@ def guess_start(number: int, size_bytes: int, others: Iterable[Part]) -> int:
 
 
 def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[Part]) -> int | None:
-    """Return the slot of the chunk whose bytes a new part takes over as its lead, or None if it gets no lead.
+    """Return the slot of the chunk that a new part should use as its lead, or None if it has no lead.
 
-    A slot numbers a chunk that the upload has stored. The lead is the last chunk of a completely received part
-    (`is_whole`) that ends at `start_bytes` and reaches back to the chunk boundary. A lead is stored twice and is not in
-    the quota, so it must not be longer than the part.
+    A slot is the number of a chunk that the upload has stored. The lead is the last chunk of a fully received part
+    (`is_whole`) that ends at `start_bytes` and extends back to the chunk boundary. A lead is stored twice and isn't
+    counted towards the quota, so it must not be longer than the new part.
     """
     lead_bytes = start_bytes % CHUNK_BYTES
     if not 0 < lead_bytes <= size_bytes:
@@ -99,7 +100,7 @@ def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[Part]) -> int 
 
 
 def held_bytes(parts: Iterable[Part]) -> int:
-    """Return the quota that these parts need. One that is being sent again counts once."""
+    """Return the quota that these parts need. A part that's being resent only counts once."""
     sizes: dict[int, int] = {}
     for part in parts:
         sizes[part.number] = max(part.size_bytes, sizes.get(part.number, 0))
@@ -107,7 +108,10 @@ def held_bytes(parts: Iterable[Part]) -> int:
 
 
 def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
-    """Return whether no part is missing. Without the file's size, their numbers must count parts or bytes."""
+    """Return whether all parts are present.
+
+    If the file size is unknown, the part numbers must be either consecutive or byte offsets.
+    """
     *starts, end = accumulate((part.size_bytes for part in parts), initial=0)
     if size_bytes is not None:
         return end == size_bytes
@@ -116,14 +120,14 @@ def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
 
 
 def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
-    """Return for each chunk of the finished file which stored bytes make it up.
+    """Work out which stored bytes make up each chunk of the final file.
 
-    `parts` are in the file's order. A slot numbers a chunk that the upload has stored, and `chunk_ids` has the ID in
-    each slot. A chunk of the file has a `ready_slot` if one stored chunk has exactly its bytes and was encrypted for
-    its position. The caller must put the others together from their cuts.
+    `parts` must be in file order. A slot is the number of a chunk that the upload has stored, and `chunk_ids` maps
+    slots to chunk IDs. A final chunk has a `ready_slot` if a single stored chunk contains exactly its bytes and was
+    encrypted for its position. The caller must assemble the other chunks from their `cuts`.
     """
     chunks: list[Arranged] = []
-    # `holder_id` is the chunk that has exactly the bytes from the last boundary up to `offset`.
+    # `holder_id` is the stored chunk that contains exactly the bytes from the last chunk boundary up to `offset`.
     offset = 0
     holder_id = None
     for cut, position, lead_id in _own_bytes(parts):
@@ -142,7 +146,7 @@ def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
 
 
 def _own_bytes(parts: Sequence[Part]) -> Iterator[tuple[Cut, int, str]]:
-    """Yield each chunk of the parts without its lead, with its position and the ID of its lead."""
+    """Yield the byte range (excluding any lead), position and lead ID of each chunk in the parts."""
     for part in parts:
         for slot, position in zip(part.slots, part.positions, strict=True):
             length = min(part.end_bytes, (position + 1) * CHUNK_BYTES) - max(part.start_bytes, position * CHUNK_BYTES)

@@ -1,4 +1,4 @@
-"""Evaluate the preconditions of an HTTP request (RFC 9110, section 13) for whatever it reads or changes."""
+"""Evaluate HTTP request preconditions (RFC 9110, section 13), for both reads and writes."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ WEAK = "W/"
 
 @dataclass(frozen=True)
 class DateHistory:
-    """The facts that tell whether a client's date stands for the present content.
+    """The information needed to tell whether a client's date refers to the current content.
 
-    A date alone does not: two versions can be stored within a second, clients set dates as they like, and a file keeps
-    its date when it is moved into the place of a newer one.
+    The date alone isn't enough: two versions can be stored in the same second, clients can set any date they like, and
+    a file keeps its date when it's moved over a newer one.
     """
 
-    # These are the dates of the file's versions that have other contents.
+    # The dates of the file's versions that have different content.
     other_dates_s: frozenset[int] = frozenset()
-    # Anything in the drive last changed at this time.
+    # The time of the last change anywhere in the drive.
     drive_changed_s: int = 0
 
 
@@ -28,27 +28,27 @@ NO_HISTORY = DateHistory()
 
 @dataclass(frozen=True)
 class Validators:
-    """What identifies the present content of an address."""
+    """The validators that identify a resource's current content."""
 
-    # The first tag is the one that responses show. The others are those that the address had earlier.
+    # The first entity tag is the one sent in responses. The rest are tags that the resource had earlier.
     etags: tuple[str, ...] = ()
     modified_s: int | None = None
     history: DateHistory = NO_HISTORY
     exists: bool = True
 
     def matches(self, header: str, *, is_weak: bool) -> bool:
-        """Return whether a list of entity tags names this content. `is_weak`: weak tags count too."""
+        """Return whether a list of entity tags matches this content. With `is_weak`, weak tags match too."""
         if header.strip() == ANY:
             return self.exists
         listed = (tag.strip() for tag in header.split(","))
         return any((tag.removeprefix(WEAK) if is_weak else tag) in self.etags for tag in listed)
 
     def is_identified_by(self, date_s: int) -> bool:
-        """Return whether this content, and no other, has had this date."""
+        """Return whether this date uniquely identifies the current content."""
         return date_s == self.modified_s and date_s not in self.history.other_dates_s
 
     def is_cached_at(self, date_s: int) -> bool:
-        """Return whether a client with a copy of this date is sure to have this content."""
+        """Return whether a client whose cached copy has this date is certain to have the current content."""
         if self.modified_s is None or date_s in self.history.other_dates_s:
             return False
         return date_s == self.modified_s or date_s > max(self.modified_s, self.history.drive_changed_s)
@@ -61,13 +61,13 @@ class Validators:
 
 @dataclass(frozen=True)
 class Preconditions:
-    """The conditional headers of a request. A missing header or an invalid date is "" or None."""
+    """A request's conditional headers. A missing header or an invalid date is stored as "" or None."""
 
     match: str = ""
     none_match: str = ""
     unmodified_since_s: int | None = None
     modified_since_s: int | None = None
-    # This is the header If-Range, which holds an entity tag or a date.
+    # The If-Range header: either an entity tag or a date.
     range_validator: str | int = ""
 
     @property
@@ -77,14 +77,15 @@ class Preconditions:
         )
 
     def refusal(self, current: Validators, *, is_read: bool) -> HTTPStatus | None:
-        """Return the status that replaces the response, or None if the request may run.
+        """Return the status to send instead of the normal response, or None if the request can proceed.
 
-        `match` and `none_match` are the headers If-Match and If-None-Match, and `current` describes the present
-        content. `is_read` is true for GET and HEAD, which get 304 where a change gets 412. As in section 13.2.2 of the
-        RFC, a date counts only if its header with entity tags is missing.
+        `match` and `none_match` are the If-Match and If-None-Match headers, and `current` describes the current
+        content. `is_read` is true for GET and HEAD, which get a 304 where a write would get a 412. Following section
+        13.2.2 of the RFC, a date is only used if the corresponding entity tag header is missing.
         """
         if self.match:
-            # A proxy that compresses a response weakens its tag, and editors then save with that tag.
+            # A proxy that compresses a response makes its ETag weak, and editors then send that weak tag when they
+            # save.
             if not current.matches(self.match, is_weak=not is_read):
                 return HTTPStatus.PRECONDITION_FAILED
         elif self.unmodified_since_s is not None and current.is_modified_since(self.unmodified_since_s):
@@ -97,13 +98,13 @@ class Preconditions:
         return None
 
     def allows_range(self, current: Validators) -> bool:
-        """Return whether If-Range lets the client have a part. Otherwise it gets the whole."""
+        """Return whether If-Range allows a partial response. If not, the client gets the whole file."""
         if isinstance(self.range_validator, int):
             return current.is_identified_by(self.range_validator)
         return not self.range_validator or self.range_validator in current.etags
 
     def may_join_versions(self, current: Validators) -> bool:
-        """Return whether a part is guarded only by a date that another version has too."""
+        """Return whether a range request's only guard is a date that another version also has."""
         return not (self.match or self.range_validator) and self.unmodified_since_s in current.history.other_dates_s
 
 
@@ -111,9 +112,10 @@ NO_PRECONDITIONS = Preconditions()
 
 
 def file_etags(digest: str, version_id: str, digits: int | None = None) -> tuple[str, ...]:
-    """Return the entity tags of a version. `digest`: "" if it is not trusted. `digits`: how much of it to use.
+    """Return a version's entity tags.
 
-    The version's ID stands in until the digest is verified, and stays valid so that downloads can resume.
+    Pass "" as `digest` if the digest isn't trusted. `digits` is how many of its digits to use. The version ID serves as
+    the tag until the digest is verified, and stays valid afterwards so that downloads can resume.
     """
     by_version = f'"{version_id}"'
     return (digest_etag(digest, digits), by_version) if digest else (by_version,)

@@ -1,6 +1,6 @@
-"""Sign and check the tickets with which clients use a node, and the receipts with which it confirms chunks.
+"""Sign and verify the tickets that give clients access to a node, and the node's acknowledgements of chunks.
 
-Each node has keys of its own, so neither is valid for another node.
+Each node has its own keys, so tickets and acknowledgements are only valid for that node.
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ READ = "GET"
 WRITE = "PUT"
 TICKET_MS = 120_000
 
-# A request that a ticket opened may take this long, which is enough for one chunk at 56 kbit/s.
+# The time limit for a request authorised by a ticket. Long enough to transfer one chunk at 56 kbit/s.
 REQUEST_MS = 600_000
 
-# A node spends at most this long passing a chunk on, because the client waits meanwhile.
+# The time limit for a node to forward a chunk, because the client is waiting in the meantime.
 ONWARD_S = 2.0
 
-# A node changes its key daily.
+# Nodes rotate their keys daily.
 KEY_MS = 86_400_000
 
-# One call for tickets or receipts covers this many chunks.
+# The number of chunks covered by one request for tickets or acknowledgements.
 PAGE_CHUNKS = 32
 
 _TICKET = re.compile(r"([0-9]{1,9})\.([0-9]{1,15})\.([0-9a-f]{16})\.[0-9a-f]{64}")
@@ -36,7 +36,7 @@ _HOP = re.compile(r"([0-9a-f]{64}) ((\S+) (\S+) ([0-9]{1,5}) (\S+) ?(.*))")
 
 @dataclass(frozen=True)
 class DirectAccess:
-    """Where a node serves clients, its keys with the newest first, and the time by its own clock."""
+    """A node's client-facing address, its keys (newest first) and the current time on its clock."""
 
     host: str
     port: int
@@ -44,12 +44,12 @@ class DirectAccess:
     clock_ms: int
 
     def ticket(self, method: str, chunk_id: str, length: int, account_id: str) -> str:
-        """Allow one account to read or write a chunk of `length` encrypted bytes."""
+        """Issue a ticket that lets one account read or write a chunk of `length` encrypted bytes."""
         holder = _derived(self.keys[0], "holder", account_id)[:16]
         return Ticket(method, chunk_id, length, self.clock_ms + TICKET_MS, holder).signed(self.keys[0])
 
     def admit(self, text: str, method: str, chunk_id: str) -> tuple[Ticket, bytes] | None:
-        """Return the ticket and its key if `text` allows this request now."""
+        """Return the ticket and its signing key if `text` currently authorises this request, or None."""
         match = _TICKET.fullmatch(text)
         if match is None or int(match[2]) <= self.clock_ms:
             return None
@@ -57,7 +57,7 @@ class DirectAccess:
         return next(((ticket, key) for key in self.keys if hmac.compare_digest(ticket.signed(key), text)), None)
 
     def has_confirmed(self, text: str, chunk_id: str, length: int, checksum: str) -> bool:
-        """Return whether `text` is this node's receipt for such a chunk."""
+        """Return whether `text` is this node's acknowledgement of a chunk with this ID, length and checksum."""
         valid = (receipt(key, chunk_id, length, checksum) for key in self.keys)
         return text.isascii() and any(hmac.compare_digest(one, text) for one in valid)
 
@@ -68,7 +68,7 @@ class Ticket:
     chunk_id: str
     length: int
     expires_ms: int
-    # This pseudonym lets a node limit each account without learning which account it is.
+    # A pseudonym that lets a node apply per-account limits without knowing the account's identity.
     holder: str
 
     def signed(self, key: bytes) -> str:
@@ -78,7 +78,7 @@ class Ticket:
 
 @dataclass(frozen=True)
 class Hop:
-    """The node to which another passes a chunk on. `onward`: the signed hop after that one, or ""."""
+    """The next node to forward a chunk to. `onward` is the signed hop after this one, or "" if there is none."""
 
     node_id: str
     host: str
@@ -87,13 +87,13 @@ class Hop:
     onward: str = field(repr=False)
 
     def signed(self, key: bytes, chunk_id: str) -> str:
-        """Sign with the key of the node that passes on, so that no client can make it call another address."""
+        """Sign the hop with the forwarding node's key, so that clients can't redirect it to another address."""
         terms = f"{self.node_id} {self.host} {self.port} {self.ticket} {self.onward}".strip()
         return f"{_mac(key, 'onward', chunk_id, terms)} {terms}"
 
 
 def hop_in(text: str, key: bytes, chunk_id: str) -> Hop | None:
-    """Return the hop if `text` was signed for this node and chunk."""
+    """Parse a hop, or return None if `text` wasn't signed for this node and chunk."""
     match = _HOP.fullmatch(text)
     if match is None or not hmac.compare_digest(match[1], _mac(key, "onward", chunk_id, match[2])):
         return None
@@ -101,9 +101,10 @@ def hop_in(text: str, key: bytes, chunk_id: str) -> Hop | None:
 
 
 def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
-    """Return a chunk's holders in the order in which every client asks them.
+    """Return the nodes that store a chunk, in the order that every client should try them.
 
-    So only one node needs the chunk in its cache. The end of the ID is random, which spreads a file over its nodes.
+    With a fixed order, only one node needs to cache the chunk. The end of the chunk ID is random, which spreads a
+    file's reads across its nodes.
     """
     holders = sorted(node_ids)
     first = int(chunk_id[-4:], 16) % (len(holders) or 1)
@@ -115,7 +116,7 @@ def receipt(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
 
 
 def keys_at(secret: bytes, clock_ms: int) -> list[bytes]:
-    """Return a node's keys of today and yesterday."""
+    """Return a node's keys for today and yesterday."""
     return [bytes.fromhex(_derived(secret, clock_ms // KEY_MS - age)) for age in (0, 1)]
 
 
@@ -123,5 +124,5 @@ def _mac(key: bytes, *words: object) -> str:
     return hmac.digest(key, " ".join(map(str, words)).encode(), "sha256").hex()
 
 
-# The cache serves the values that all chunks of a transfer have in common.
+# Cached, for values that are the same for every chunk in a transfer.
 _derived = lru_cache(256)(_mac)

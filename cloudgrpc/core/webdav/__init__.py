@@ -1,1 +1,1 @@
-"""The rules of WebDAV (RFC 4918) for locks and conditional requests."""
+"""WebDAV rules (RFC 4918) for locks and conditional requests."""

@@ -1,4 +1,4 @@
-"""Read and evaluate the conditions of a request: WebDAV's If header (RFC 4918, 10.4) and those of HTTP."""
+"""Parse and evaluate request conditions: the WebDAV If header (RFC 4918, 10.4) and HTTP preconditions."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from cloudgrpc.errors import InvalidField
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# These are the names of a path below /dav.
+# The segments of a path under /dav.
 Names = tuple[str, ...]
 
-# Entity tags are short, because some clients cut off an If header that has longer ones.
+# ETags are kept short because some clients truncate an If header that contains longer ones.
 ETAG_DIGITS = 32
 
 NOTHING = Validators(exists=False)
 
-# The number is limited, because each clause may cost a lookup while the drive is locked.
+# Limited because each clause may need a lookup while the drive is locked.
 MAX_CLAUSES = 100
 
 _TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
@@ -29,16 +29,16 @@ _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pat
 
 @dataclass(frozen=True)
 class State:
-    """What conditions can ask about a path."""
+    """The state of a path that conditions are evaluated against."""
 
-    # Only files have entity tags.
+    # Only files have ETags.
     validators: Validators = NOTHING
     tokens: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
 class Test:
-    """A question for either a lock's token or an entity tag."""
+    """A single condition on either a lock token or an ETag."""
 
     is_negated: bool
     token: str
@@ -52,16 +52,16 @@ class Test:
 
 @dataclass(frozen=True)
 class Clause:
-    """Tests that must all hold for one path."""
+    """A group of conditions that must all be true for one path."""
 
-    # This is None for an address outside /dav.
+    # None for a URL outside /dav.
     names: Names | None
     tests: tuple[Test, ...]
 
 
 @dataclass(frozen=True)
 class Conditions:
-    # At least one of the clauses must hold.
+    # At least one clause must be satisfied.
     clauses: tuple[Clause, ...] = ()
     http: Preconditions = NO_PRECONDITIONS
 
@@ -71,12 +71,12 @@ class Conditions:
 
     @property
     def pins_content(self) -> bool:
-        """Return whether the client relies on a certain content, or on there being none."""
+        """Return whether the client expects specific content, or expects there to be none."""
         has_etag = any(test.etag for clause in self.clauses for test in clause.tests)
         return bool(has_etag or self.http.match or self.http.none_match or self.http.unmodified_since_s is not None)
 
     def hold(self, own: State, state_of: Callable[[Names | None], State]) -> bool:
-        """Return whether the request may run. `own`: the state of its own path."""
+        """Return whether the request may proceed. `own` is the state of the request's own path."""
         if self.http.refusal(own.validators, is_read=False):
             return False
         return not self.clauses or any(
@@ -92,11 +92,13 @@ def etag_of(digest: str) -> str:
 
 
 def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -> tuple[Clause, ...]:
-    """Return the clauses of an If header, each with the path that it tests. Raises: InvalidField.
+    """Parse an If header into clauses, each with the path it applies to.
 
-    A clause tests the last URL before it, or else `own`, the request's own path. `names_of` turns a URL into the names
-    of its path, or None if it lies outside /dav. The clauses are limited, because each may cost a lookup while the
-    drive is locked.
+    A clause applies to the last URL before it or, if there is none, to `own`, the request's path. `names_of` converts a
+    URL to path segments, or to None if the URL is outside /dav. The number of clauses is limited because each may need
+    a lookup while the drive is locked.
+
+    Raises: InvalidField.
     """
     names: Names | None = own
     clauses = list[Clause]()

@@ -1,4 +1,7 @@
-"""Decide which changes and further locks a lock prevents. A lock belongs to a path, so it does not follow a move."""
+"""Decide which changes and new locks are blocked by a lock.
+
+A lock belongs to a path, so it doesn't follow an entry that is moved.
+"""
 
 from __future__ import annotations
 
@@ -10,27 +13,27 @@ from cloudgrpc.core.files.paths import name_key
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
 
-# A client that has crashed blocks a file for at most this long.
+# The longest that a crashed client can keep a file locked.
 LONGEST_S = 3600
 
 
 @dataclass(frozen=True)
 class LockTerms:
     is_exclusive: bool
-    # The lock also covers everything below a folder.
+    # Whether the lock also covers everything inside a folder.
     is_deep: bool
-    # The client describes its user with this XML.
+    # The client's XML description of its user.
     owner_xml: str
-    # The lock expires after this time.
+    # Time until the lock expires.
     seconds: int
 
 
 @dataclass(frozen=True)
 class Lock:
     token: str
-    # Only this account may use the lock's token.
+    # The only account allowed to use the lock token.
     holder_id: str
-    # The path has the form of `lock_path`.
+    # In the format returned by `lock_path`.
     path: str
     terms: LockTerms
 
@@ -43,18 +46,23 @@ class Lock:
 
 
 def lock_path(names: Iterable[str]) -> str:
-    """Return a path in the owner's drive. It ends with a slash, so that it is a prefix of exactly its contents."""
+    """Return a path in the owner's drive, with a trailing slash so it's a prefix of its own contents only."""
     return "/" + "".join(f"{name_key(name)}/" for name in names)
 
 
 def may_write(locks: Sequence[Lock], path: str, held: Container[str]) -> bool:
-    """Return whether the tokens `held` allow a change of content or properties. One of several shared locks does."""
+    """Return whether the tokens in `held` allow changing content or properties.
+
+    If there are several shared locks, the token of any one of them is enough.
+    """
     covering = [lock for lock in locks if lock.covers(path)]
     return not covering or any(lock.token in held for lock in covering)
 
 
 def may_add_or_remove(locks: Sequence[Lock], path: str, held: Container[str]) -> bool:
-    """Return whether the tokens allow creating or removing an entry, which also changes its folder and contents."""
+    """Return whether the tokens allow creating or removing an entry.
+    Doing so also changes the entry's parent folder and everything inside the entry.
+    """
     parent = path[: path.rfind("/", 0, -1) + 1]
     below = {lock.path for lock in locks if lock.path.startswith(path)}
     return all(may_write(locks, one, held) for one in {parent, path, *below})

@@ -1,1 +1,3 @@
-"""`cloudgrpc doctor --trial`: lead an operator through the real services and devices that no test can reach."""
+"""`cloudgrpc doctor --trial`: guide an admin through testing the real services and devices that automated tests can't
+reach.
+"""

@@ -1,7 +1,7 @@
-"""Decide which texts may stand in the trial's report, by an allow-list.
+"""An allow-list for the strings that may appear in the smoke test report.
 
-A provider may put a name, a number or a token anywhere, even into the name of a field. So nothing is searched for and
-removed. A text passes only if it is a version, one of our error codes, or made of the words below.
+A provider may put a name, number or token anywhere, even in a field name, so we don't try to find and redact them.
+Instead, a string is only allowed if it's a version, one of our error codes, or made up of the words below.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ OTHER_WORDS = (
 )
 WORDS = frozenset(f"{FIELD_WORDS},{STATUS_WORDS},{TYPE_WORDS},{OTHER_WORDS}".split(","))
 
-# This splits snake_case, camelCase and names such as SMSMessageData.
+# Splits snake_case, camelCase and names such as SMSMessageData into words.
 WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 NAME = re.compile(r"[A-Za-z_/]{1,60}")
 
-# An IP address has four parts and a phone number has longer ones, so neither passes as a version.
+# An IP address has four parts and a phone number has longer parts, so neither can be mistaken for a version.
 VERSION = re.compile(r"[0-9]{1,2}\.[0-9]{1,2}\.[0-9]{1,2}")
 
 MAX_DEPTH = 4
@@ -50,7 +50,7 @@ MAX_FIELDS = 60
 
 
 def allowed(fact: Fact) -> Fact:
-    """Return a fact in which UNLISTED replaces every text that the list does not allow, also among the keys."""
+    """Return `fact` with every string that isn't allowed, including keys, replaced by `UNLISTED`."""
     if isinstance(fact, str):
         return _allowed_text(fact)
     if isinstance(fact, dict):
@@ -61,7 +61,7 @@ def allowed(fact: Fact) -> Fact:
 
 
 def shape_of(value: Any, depth: int = 0) -> Fact:
-    """Return the field names and types of parsed JSON, without any value. A list is described by its last item."""
+    """Return the field names and types of parsed JSON, without values. A list is described by its last item."""
     if isinstance(value, dict) and depth < MAX_DEPTH:
         return {name: shape_of(value[name], depth + 1) for name in list(value)[:MAX_FIELDS]}
     if isinstance(value, list) and depth < MAX_DEPTH:

@@ -1,4 +1,4 @@
-"""Read a payment back from Campay, and compare each answer with what the gateway assumes. Nothing here moves money."""
+"""Look up a payment in Campay and compare each response with what the gateway expects. This never moves money."""
 
 from __future__ import annotations
 
@@ -22,19 +22,23 @@ if TYPE_CHECKING:
 
 DAY = timedelta(days=1)
 
-# Campay may date a transaction by its end. A greater distance from its start means another time zone than UTC.
+# Campay may timestamp a transaction when it finishes. A larger offset from the start time means that Campay isn't using
+# UTC.
 MAX_OFFSET_MINUTES = 30
 
 
 def check(dialogue: Dialogue, payment: pb.PaymentRecord) -> None:
-    """Ask for the payment's record, an unknown record, the history and the balance. Record the shape of each answer."""
+    """Request the payment's record, an unknown record, the history and the balance.
+
+    The shape of each response is saved in the report.
+    """
     shapes: dict[str, Fact] = {}
 
     def keep_shape(path: str, answer: Answer) -> None:
         endpoint = path.split("/")[1]
         is_unknown_record = endpoint == "transaction" and payment.transaction_ref not in path
         name = "error" if is_unknown_record else endpoint
-        # The history is requested day by day, and a day without entries shows none of their fields.
+        # The history is requested one day at a time, and a day with no entries doesn't reveal an entry's fields.
         if name not in shapes or payment.transaction_ref in answer.text:
             shapes[name] = {"status": answer.status, "response": shape_of(answer.body)}
 
@@ -83,7 +87,7 @@ def _check_record(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord)
 
 
 def _check_unknown_record(dialogue: Dialogue, campay: Campay) -> None:
-    """Check that Campay's answer to an unknown reference can be told from an outage."""
+    """Check that Campay's response to an unknown reference can be distinguished from an outage."""
     try:
         asyncio.run(campay.transaction(str(uuid.uuid4())))
     except CampayDown as error:
@@ -97,7 +101,7 @@ def _check_unknown_record(dialogue: Dialogue, campay: Campay) -> None:
 
 
 def _check_history(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord) -> None:
-    """Check the history, in which the gateway finds payments after a lost answer or a restore."""
+    """Check the history, which the gateway uses to find payments after a lost response or a restore."""
     begun = datetime.fromisoformat(payment.created_at)
 
     def find() -> Listed | None:

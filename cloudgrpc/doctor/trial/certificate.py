@@ -1,4 +1,4 @@
-"""Try the page's certificate from this machine, and from a phone outside its network."""
+"""Test the web app's certificate from this machine, and from a phone outside the local network."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def try_certificate(dialogue: Dialogue) -> None:
     dialogue.record(http_status=page.status)
     if page.status != 200:
         raise Failed("page_unreachable_or_untrusted")
-    # The issuer's name stays out of the report, because a private authority may be named after its owner.
+    # Leave the issuer's name out of the report, because a private CA may be named after its owner.
     dialogue.record(days_left=round(page.days_left), is_lets_encrypt=page.issuer == LETS_ENCRYPT)
     if page.days_left < OWN_DAYS:
         dialogue.differs("certificate_ends_soon", tr("the certificate should have been renewed by now"))

@@ -1,4 +1,4 @@
-"""Give each step of the trial its means to ask the operator, to show results, and to record them."""
+"""Helpers that smoke test steps use to prompt the admin, and to show and record results."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# After this many looks in vain, the operator decides whether to go on waiting.
+# The number of unsuccessful polls before asking the admin whether to keep waiting.
 LOOKS = 4
 LOOK_INTERVAL_S = 1.0
 
 
 class Skipped(Exception):
-    """A step does not apply, or the operator has declined it. `reason` is for the report, and `words` are for her."""
+    """The step doesn't apply, or the admin declined it. `reason` goes in the report and `words` is shown."""
 
     def __init__(self, reason: LiteralString, words: str) -> None:
         super().__init__(words)
@@ -42,7 +42,7 @@ class Skipped(Exception):
 
 
 class Failed(Exception):
-    """A step cannot go on, and has shown why. `reason` is for the report."""
+    """The step can't continue and has already shown why. `reason` goes in the report."""
 
     def __init__(self, reason: LiteralString) -> None:
         super().__init__(reason)
@@ -50,9 +50,11 @@ class Failed(Exception):
 
 
 class Dialogue:
-    """Each question raises EOFError if the input is closed, and Skipped if there is no terminal.
+    """Prompts the admin, and shows and records the results of the smoke test.
 
-    `step_name` is the running step. `connections` closes the connection to the gateway when the trial ends.
+    Every prompt raises EOFError if the input is closed, and Skipped if there's no terminal.
+
+    `step_name` is the current step. `connections` closes the gateway connection when the smoke test ends.
     """
 
     def __init__(
@@ -84,7 +86,7 @@ class Dialogue:
         self.show([ok(self.step_name, words)])
 
     def differs(self, code: LiteralString, words: str, to_do: str = "") -> None:
-        """Show and record that an answer is not what the program assumes."""
+        """Show and record a result that differs from what the program expects."""
         self._step.differences.append(code)
         self._report.save()
         self.show([note(self.step_name, tr("unexpected result: {words}", words=words), to_do)])
@@ -103,12 +105,12 @@ class Dialogue:
         return self._user.confirm(question)
 
     def ask_consent(self, question: str) -> None:
-        """Return only if the operator says yes. Raises: Skipped."""
+        """Ask for confirmation, and return only if the admin says yes. Raises: Skipped."""
         if not self.confirm(question):
             raise _declined()
 
     def observe(self, question: str) -> bool:
-        """Ask what the operator sees. Only yes or no counts, so that a stray Enter reports no difference."""
+        """Ask what the admin sees. Require yes or no, so that a stray Enter isn't reported as a difference."""
         choices = yes_no.choices(default=None)
         while True:
             answer = yes_no.read(self.ask(f"{question} {choices} "))
@@ -120,7 +122,7 @@ class Dialogue:
         return self._user.ask(prompt)
 
     def ask_valid(self, subject: str, check: Callable[[str], T]) -> T:
-        """Ask until `check` accepts the answer, and return its result. Raises: Skipped for an empty answer."""
+        """Prompt until `check` accepts the input, and return its result. Raises: Skipped if the input is empty."""
         prompt = tr("{subject} (press Enter to skip this step): ", subject=subject)
         while typed := self.ask(prompt):
             try:
@@ -132,7 +134,10 @@ class Dialogue:
         raise _declined()
 
     def wait_for(self, missing_words: str, look: Callable[[], T | None]) -> T | None:
-        """Return the first result of `look`, or None if the operator gives up. `missing_words` say what is awaited."""
+        """Poll until there's a result and return it, or return None if the admin stops waiting.
+
+        `missing_words` tells the admin what hasn't happened yet.
+        """
         prompt = tr(
             "Press Enter to check again, or type {letter_for_no} to stop waiting: ",
             letter_for_no=yes_no.letter(is_yes=False),
@@ -146,10 +151,13 @@ class Dialogue:
             if yes_no.read(self.ask(f"{missing_words} {prompt}")) is False:
                 return look()
 
-    # The operator's own account
+    # The admin's own account
 
     def account(self) -> str:
-        """Return the address of the account for the payment and the photos. It is asked once. Raises: Skipped."""
+        """Return the email address of the account to use for the payment and the photos.
+
+        The admin is only asked once. Raises: Skipped.
+        """
         subject = tr("Your account's email address or username")
         while not self._account:
             address = self.ask_valid(subject, address_of)
@@ -158,7 +166,7 @@ class Dialogue:
         return self._account
 
     def _is_account_wanted(self, address: str) -> bool:
-        """Ask before a new account is made, because a typing error would otherwise buy storage for a stranger."""
+        """Confirm before creating an account, since a typo would otherwise buy storage for someone else."""
         try:
             self.admin.account(address)
         except UserUnknown:

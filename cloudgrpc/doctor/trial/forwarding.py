@@ -1,4 +1,6 @@
-"""Follow a real receipt from the operator's phone through her SMS forwarder, and ask whether it was read rightly."""
+"""Follow a real payment SMS from the admin's phone through the SMS forwarder, and ask whether it was parsed
+correctly.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,7 @@ def try_forwarder(dialogue: Dialogue) -> None:
     )
     before = dialogue.admin.forwarder()
     known_ids = {one.transaction_id for one in dialogue.admin.transactions().transactions}
-    # Android stops background apps while the screen is off, which is how the phone spends the night.
+    # Test with the phone locked: Android stops background apps while the screen is off, as it will be overnight.
     dialogue.ask(tr("Lock your phone, then send the money to your payment number. Press Enter once you've sent it: "))
 
     delivery = dialogue.wait_for(
@@ -75,7 +77,10 @@ def _explain_silence(dialogue: Dialogue, before: pb.Forwarder) -> None:
 
 
 def _check_reading(dialogue: Dialogue, known_ids: set[str]) -> None:
-    """Let the operator compare the new transaction with both phones. One that has paid an order is not listed."""
+    """Have the admin compare the new transaction with the SMS on both phones.
+
+    A transaction that has already paid for an order isn't listed.
+    """
     unused = dialogue.admin.transactions().transactions
     transaction = next((one for one in unused if one.transaction_id not in known_ids), None)
     if transaction is None:

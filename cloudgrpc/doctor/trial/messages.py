@@ -1,4 +1,4 @@
-"""Send a real mail and a real SMS, and ask whether they arrive. A service may accept a message and then drop it."""
+"""Send a real email and a real SMS, and ask whether they arrive. A provider may accept a message and then drop it."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
     from cloudgrpc.doctor.trial.dialogue import Dialogue
     from cloudgrpc.integrations.alert_hooks import Answer
 
-# This finds the server's status in a fault of `mail.fault_of`.
+# Extracts the SMTP status code from an error message returned by `mail.fault_of`.
 SMTP_STATUS = re.compile(r"SMTP\w+: ([45][0-9]{2}) ")
 
 
 def try_mail(dialogue: Dialogue) -> None:
-    """Send the mail that customers get at sign-in, because a spam filter judges the content too."""
+    """Send the same email that customers get when signing in, because spam filters also look at content."""
     settings = dialogue.config.mail
     if not settings.is_on:
         raise Skipped("no_mail", tr("this server isn't set up to send email"))
@@ -111,7 +111,7 @@ def try_sms(dialogue: Dialogue) -> None:
 
 
 def _check_sms_arrival(dialogue: Dialogue, *, is_accepted: bool) -> None:
-    """Compare what the phone shows with how the program has read the service's answer."""
+    """Compare what arrived on the phone with how the provider's response was interpreted."""
     has_arrived = dialogue.observe(tr("The SMS may take a minute to arrive. Have you received it?"))
     dialogue.record(has_arrived=has_arrived)
     advice = tr("Set [sms] accepted to a piece of text that your provider only returns when it accepts a message.")

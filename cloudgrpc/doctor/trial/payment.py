@@ -1,7 +1,7 @@
-"""Buy the cheapest tier for the operator's own account, and watch the payment and its webhook.
+"""Buy the cheapest tier for the admin's own account, and monitor the payment and its webhook.
 
-The gateway makes this purchase like any other, and this process never asks Campay for money. So the payment has its
-row, its receipt and its storage, and the gateway completes it even if the trial is killed.
+The gateway handles this purchase like any other, and this process never asks Campay to collect money. The payment
+therefore gets its database row, receipt and storage, and the gateway completes it even if the smoke test is killed.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.doctor.trial.dialogue import Dialogue
 
-# A payment of this age or less can be examined again, so that a repeated trial costs nothing.
+# Payments up to this age can be reused, so that repeating the smoke test costs nothing.
 RECENT = timedelta(days=1)
 
 
@@ -67,13 +67,13 @@ def _signed_in(dialogue: Dialogue) -> Iterator[Session]:
     try:
         yield session
     finally:
-        # The token is stored nowhere, so a session that stays open does no harm.
+        # The token isn't stored anywhere, so it's harmless if the session stays open.
         with suppress(CloudError):
             account.sign_out(session)
 
 
 def _recent_payment(dialogue: Dialogue, mode: str) -> pb.PaymentRecord | None:
-    """Return the account's newest payment if it is open, or if it is paid and the operator wants no further one."""
+    """Return the account's latest payment if it's pending, or if it's paid and the admin chooses to reuse it."""
     since = dialogue.admin.now() - RECENT
     recent = dialogue.admin.payments(PaymentFilter(user=dialogue.account(), since=since.isoformat()))
     payment = next((one for one in recent if one.mode == mode and one.provider in phone.OPERATORS), None)
@@ -90,7 +90,10 @@ def _recent_payment(dialogue: Dialogue, mode: str) -> pb.PaymentRecord | None:
 
 
 def _buy(dialogue: Dialogue, session: Session, shelf: pb.GetStorageTiersResponse) -> pb.PaymentRecord:
-    """Ask for the number and for consent, and start the payment. The gateway refuses any other amount than shown."""
+    """Ask for a phone number and confirmation, then start the payment.
+
+    The gateway rejects the payment if the amount differs from the one shown.
+    """
     tier = min(shelf.tiers, key=lambda tier: (tier.amount_xaf, tier.price_xaf))
     subject = tr("MTN or Orange number to pay from")
     number, provider = dialogue.ask_valid(subject, partial(_payer, shelf))
@@ -118,17 +121,20 @@ def _buy(dialogue: Dialogue, session: Session, shelf: pb.GetStorageTiersResponse
 
 
 def _payer(shelf: pb.GetStorageTiersResponse, typed: str) -> tuple[str, str]:
-    """Return a number and its mobile operator. Raises: PhoneWrong."""
+    """Return the normalised phone number and its mobile network. Raises: PhoneWrong."""
     number = phone.normalised(typed)
     prefixes = {"mtn_momo": shelf.mtn_prefixes, "orange_money": shelf.orange_prefixes}
     return number, phone.operator_of(number, prefixes)
 
 
 def _wait_for_end(dialogue: Dialogue, own: payments.Payments, payment: pb.PaymentRecord) -> pb.PaymentRecord:
-    """Return the payment as operators see it, once it has ended or needs an operator, or once she gives up."""
+    """Wait until the payment finishes or needs attention, or until the admin stops waiting.
+
+    Return the admin view of the payment.
+    """
 
     def ended() -> pb.PaymentRecord | None:
-        # This call makes the gateway ask Campay.
+        # This makes the gateway check the status with Campay.
         own.check(payment.payment_id)
         current = dialogue.admin.payment(payment.payment_id)
         return current if current.status not in OPEN or current.attention else None
@@ -194,7 +200,7 @@ def _check_webhook(dialogue: Dialogue, payment: pb.PaymentRecord) -> None:
 
 
 def _webhook_call(dialogue: Dialogue, payment: pb.PaymentRecord) -> pb.SystemEvent | None:
-    """Return the event of a call for this payment. An accepted call is preferred to a refused one."""
+    """Return the webhook event for this payment, preferring an accepted call to a rejected one."""
     events = dialogue.admin.events(Kinds([WebhookCalled.code]), Start(since=payment.created_at), stop_at_end=True)
     calls = [event for event in events if json.loads(event.details)["payment_id"] == payment.payment_id]
     return min(calls, key=lambda event: json.loads(event.details)["is_refused"], default=None)

@@ -1,4 +1,4 @@
-"""Let the operator store a photo from her phone, by the page and by Nextcloud's app, and watch what arrives."""
+"""Have the admin upload a photo from their phone, using the web app and the Nextcloud app, and check what arrives."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from cloudgrpc.terminal.language import size_words, tr
 if TYPE_CHECKING:
     from cloudgrpc.doctor.trial.dialogue import Dialogue
 
-# This finds the version in a User-Agent such as "Mozilla/5.0 (Android) Nextcloud-android/34.1.0".
+# Extracts the version from a User-Agent such as "Mozilla/5.0 (Android) Nextcloud-android/34.1.0".
 APP_VERSION = re.compile(r"Nextcloud-\w+/([0-9.]+)")
 
 
@@ -76,7 +76,10 @@ def try_app(dialogue: Dialogue) -> None:
 
 
 def _try_without_wifi(dialogue: Dialogue) -> None:
-    """Check that photos from outside the home arrive later. It takes a second photo to make the app give one up."""
+    """Check that photos taken away from home are uploaded later.
+
+    Two photos are needed, because the app only gives up on a photo once a second one is taken.
+    """
     if not dialogue.confirm(tr("Also test whether photos taken without Wi-Fi are uploaded later?")):
         return
     start = Start(dialogue.admin.status().last_event_id)
@@ -118,7 +121,7 @@ def _show_sign_in_link(dialogue: Dialogue) -> None:
 
 
 def _receive_photo(dialogue: Dialogue, start: Start, *, is_from_app: bool) -> dict[str, Any] | None:
-    """Wait for an upload. Return the details of its event, or None if none came."""
+    """Wait for an upload and return its event details, or None if nothing arrived."""
     dialogue.ask(tr("Press Enter when you're done: "))
     missing = tr("No photo has arrived yet.")
     upload = dialogue.wait_for(missing, partial(_newest_upload, dialogue, start, is_from_app=is_from_app))
@@ -143,14 +146,17 @@ def _newest_upload(dialogue: Dialogue, start: Start, *, is_from_app: bool) -> di
 
 
 def _uploads(dialogue: Dialogue, start: Start, *, is_from_app: bool) -> list[dict[str, Any]]:
-    """Return the details of the account's uploads since `start`. An app has an access key, and the page none."""
+    """Return the details of the account's uploads since `start`.
+
+    Uploads from an app have an access key, while uploads from the web app don't.
+    """
     events = dialogue.admin.events(Kinds([Uploaded.code], dialogue.account()), start, stop_at_end=True)
     uploads = [json.loads(event.details) for event in events]
     return [upload for upload in uploads if ("access_key" in upload) == is_from_app]
 
 
 def _check_photo(dialogue: Dialogue, file_id: str) -> None:
-    """Check the file's type and preview. This comes last in a step, because a preview is made after the upload."""
+    """Check the file's type and preview. Call this late in a step, as previews are made after the upload."""
     files = dialogue.admin.user(dialogue.account()).files
     file = next((file for file in files if file.file_id == file_id), None)
     if file is None:

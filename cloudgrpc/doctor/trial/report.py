@@ -1,4 +1,4 @@
-"""Keep the trial's report on disk. It is rewritten after each change, so that it outlasts any end of the process."""
+"""The smoke test report. It's rewritten to disk after every change, so it survives however the process exits."""
 
 from __future__ import annotations
 
@@ -29,7 +29,11 @@ class Outcome(StrEnum):
 
 @dataclass
 class StepRecord:
-    """`reason`: why the step was skipped or has failed. It and the `differences` are codes that stand in our source."""
+    """The result of one step.
+
+    `reason` is why the step was skipped or failed. Both `reason` and `differences` only contain codes that are literals
+    in our source.
+    """
 
     outcome: Outcome = Outcome.NOT_REACHED
     reason: LiteralString = ""
@@ -44,7 +48,7 @@ class Report:
         self.steps = {name: StepRecord() for name in step_names}
 
     def save(self) -> None:
-        """Write the report. Every fact passes the allow-list here. Raises: LocalFile."""
+        """Write the report, filtering every fact through the allow-list. Raises: LocalFile."""
         steps = {}
         for name, step in self.steps.items():
             facts = {key: allowed(fact) for key, fact in step.facts.items()}

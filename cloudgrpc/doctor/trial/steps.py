@@ -1,4 +1,4 @@
-"""Run the steps of the trial in order, and sum them up. A step that fails or is skipped does not stop the others."""
+"""Run the smoke test steps in order and print a summary. A failed or skipped step doesn't stop the others."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ STEPS: dict[str, Callable[[Dialogue], None]] = {
 
 
 def run(config: Config, show: Callable[[Iterable[Finding]], None]) -> int:
-    """Lead the operator through the steps, and return the exit code. Raises: UsageWrong, LocalFile."""
+    """Guide the admin through the steps and return the exit code. Raises: UsageWrong, LocalFile."""
     if has_only_nodes(config):
         raise UsageWrong(reason=tr("--trial must be run on the gateway's machine"))
     report = Report(Path.cwd() / time.strftime("trial-%Y%m%d-%H%M%S.json"), list(STEPS))
@@ -61,7 +61,7 @@ def _run_step(dialogue: Dialogue, report: Report, name: str) -> None:
     print(f"\n{list(STEPS).index(name) + 1}/{len(STEPS)}  {label_of(name)}", flush=True)
     dialogue.step_name = name
     step = report.steps[name]
-    # This outcome stays in the report if the process is killed during the step.
+    # If the process is killed during the step, this is the outcome left in the report.
     step.outcome = Outcome.INTERRUPTED
     report.save()
     started_s = time.monotonic()
@@ -98,8 +98,8 @@ def _sum_up(report: Report) -> None:
     print()
     for name, step in report.steps.items():
         print(f"{label_of(name):<13} {words[step.outcome]}")
-    # After `setup`, the report belongs to the services' user. The operator's shell creates the copy, so it is hers.
-    # The copy has another name, because the shell would empty the report if both were the same file.
+    # After `setup`, the report is owned by the service user. The copy is created by the admin's shell, so the admin
+    # owns it. It needs a different name, because the shell would truncate the report if both were the same file.
     copy_command = f"sudo cat {shell_quoted(str(report.path))} > cloudgrpc-report.json"
     print(
         tr(

@@ -1,4 +1,4 @@
-"""Parse Campay's answers, which may contain any JSON or none. There is no I/O here."""
+"""Parse Campay's responses, which may contain arbitrary JSON or none at all. This module does no I/O."""
 
 from __future__ import annotations
 
@@ -28,23 +28,23 @@ LONG_NUMBER = re.compile(r"\+?[0-9](?:[ .-]?[0-9]){7,}")
 OUR_ID = re.compile(r"(?<![\w-])[0-9a-f]{32}(?![\w-])")
 RATE_LIMIT = re.compile(r"rate.?limit|too many|throttled", re.IGNORECASE)
 
-# Campay sends missing values as these texts.
+# The strings that Campay sends for missing values.
 NOTHING = frozenset({"none", "null"})
 
 LETTERS = 160
 
-# Without this limit, 1e999999999 would become an integer of a billion digits.
+# Without this limit, 1e999999999 would be converted to an integer with a billion digits.
 MAX_DIGITS = 15
 
 MAX_DEPTH = 20
 
-# These fields may hold a message. The preferred one comes first.
+# Fields that may contain a message, in order of preference.
 SAYING = ("message", "detail", "error", "reason", "non_field_errors")
 
 
 @dataclass(frozen=True)
 class Answer:
-    """An HTTP answer. `body`: its parsed JSON, or None. `text`: the unparsed answer, for messages to people."""
+    """An HTTP response. `body` is the parsed JSON, or None. `text` is the raw body, for use in messages."""
 
     status: int
     body: Any
@@ -52,7 +52,7 @@ class Answer:
 
 
 class Unanswered(Exception):
-    """Campay gave no answer. The message says why.
+    """Campay didn't respond. The message says why.
 
     `was_sent`: whether the request may have reached Campay.
     """
@@ -63,13 +63,13 @@ class Unanswered(Exception):
 
 
 def whole_xaf(value: object) -> int | None:
-    """Return a whole amount as an integer: 10 for 10, 10.0, "10" or "10.00". Return None for any other value."""
+    """Parse a whole amount such as 10, 10.0, "10" or "10.00" as an integer. Return None for anything else."""
     found = WHOLE.fullmatch(str(value).strip())
     return int(found[1]) if found else None
 
 
 def floor_xaf(value: object) -> int | None:
-    """Return a balance, rounded down because fees may leave a fraction, or None if it is not a number."""
+    """Parse a balance, rounding down because fees can leave a fraction. Return None if it isn't a number."""
     try:
         amount = Decimal(str(value))
     except InvalidOperation:
@@ -80,7 +80,7 @@ def floor_xaf(value: object) -> int | None:
 
 
 def error_code(body: Any, text: str) -> str:
-    """Return ER101, ER102, ER201 or ER301, wherever it stands in the answer, or "" if there is none."""
+    """Return ER101, ER102, ER201 or ER301 if it appears anywhere in the response, or "" otherwise."""
     for words in [*_strings(body), *([text] if body is None else [])]:
         found = CODE.search(words)
         if found:
@@ -89,7 +89,7 @@ def error_code(body: Any, text: str) -> str:
 
 
 def refusal(code: str, saying: str) -> CloudError:
-    """Return our error for one of Campay's codes, or for its message if there is no code."""
+    """Convert a Campay error code, or its message if there's no code, to one of our errors."""
     match code:
         case "ER101":
             return PhoneWrong(reason="Campay doesn't recognise this as a mobile number")
@@ -109,9 +109,9 @@ def text_in(body: dict[str, Any], key: str) -> str:
 
 
 def saying(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
-    """Return the message in an answer as one short printable line.
+    """Return a response's message as one short printable line.
 
-    Numbers that could be phone numbers are masked, and `secrets` are removed.
+    Anything that could be a phone number is masked, and `secrets` are removed.
     """
     if isinstance(body, dict):
         chosen = [words for key in SAYING for words in _strings(body.get(key))]
@@ -122,7 +122,7 @@ def saying(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
 
 
 def printable(words: str, secrets: Iterable[str] = ()) -> str:
-    """Return the words on one short printable line, without `secrets` and with masked phone numbers."""
+    """Return the text as one short printable line, with `secrets` removed and phone numbers masked."""
     for secret in filter(None, secrets):
         words = words.replace(secret, "…")
     words = "".join(letter if letter.isprintable() else " " for letter in words)
@@ -131,12 +131,12 @@ def printable(words: str, secrets: Iterable[str] = ()) -> str:
 
 
 def reference_in(body: Any) -> str:
-    """Return the reference of the transaction that was begun, or "" if the answer has none that can be used."""
+    """Return the new transaction's reference, or "" if the response doesn't have a usable one."""
     return _word(body, "reference") if isinstance(body, dict) else ""
 
 
 def record_in(body: Any) -> Record | None:
-    """Return the record of a transaction, or None if the answer is something else."""
+    """Parse a transaction record. Return None if the response isn't one."""
     if not isinstance(body, dict) or not _word(body, "reference") or not _word(body, "status"):
         return None
     return Record(
@@ -152,20 +152,20 @@ def record_in(body: Any) -> Record | None:
 
 
 def history_in(body: Any) -> list[dict[str, Any]] | None:
-    """Return the entries of a history, or None if the answer is something else."""
+    """Return the entries in a history response, or None if the response isn't a history."""
     entries = body.get("data") if isinstance(body, dict) else None
     return [entry for entry in entries if isinstance(entry, dict)] if isinstance(entries, list) else None
 
 
 def listed_reference(entry: dict[str, Any]) -> str:
-    """Return Campay's reference of an entry in its history, or "" if the entry has none."""
+    """Return the Campay reference of a history entry, or "" if it has none."""
     return _word(entry, "reference_uuid") or _word(entry, "reference")
 
 
 def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | None:
-    """Return the reference of the transaction in Campay's history that names our payment, or None.
+    """Return the reference of the transaction in Campay's history that matches our payment, or None.
 
-    The payment's ID stands in `external_reference`, or else as a whole word in `description`.
+    Look for the payment ID in `external_reference` first, then as a whole word in `description`.
     """
     # An empty ID would match every entry that has no external reference.
     if not payment_id:
@@ -182,9 +182,9 @@ def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | No
 
 
 def told_in(entries: Iterable[dict[str, Any]]) -> list[Listed]:
-    """Return every transaction in a history that has a reference.
+    """Return every transaction in the history that has a reference.
 
-    Our payment's ID is taken from `external_reference`, or else from the description. It is "" if neither has one.
+    Our payment ID is taken from `external_reference`, falling back to the description. It's "" if neither contains one.
     """
     transactions = []
     for entry in entries:
@@ -205,7 +205,7 @@ def told_in(entries: Iterable[dict[str, Any]]) -> list[Listed]:
 
 
 def _moment(text: str) -> int:
-    """Return microseconds since 1970, or 0. A time without a zone counts as UTC."""
+    """Parse a timestamp as microseconds since 1970, or 0 if it's invalid. Assume UTC if there's no time zone."""
     try:
         at = datetime.fromisoformat(text)
     except ValueError:
@@ -214,7 +214,7 @@ def _moment(text: str) -> int:
 
 
 def _fee_cents(body: dict[str, Any]) -> int | None:
-    """Return the amount less `app_amount`, which is what reaches the balance."""
+    """Return the fee: the amount minus `app_amount`, the net amount that's added to the balance."""
     amount_xaf = whole_xaf(body.get("amount"))
     net = DECIMAL.fullmatch(str(body.get("app_amount")))
     fee = amount_xaf * 100 - round(Decimal(net[0]) * 100) if amount_xaf is not None and net else -1
@@ -222,13 +222,13 @@ def _fee_cents(body: dict[str, Any]) -> int | None:
 
 
 def _word(body: dict[str, Any], key: str) -> str:
-    """Return a short printable string, or "" for any other value."""
+    """Return the field's value if it's a short printable string, or "" otherwise."""
     value = body.get(key)
     return value if isinstance(value, str) and value.isprintable() and len(value) <= LETTERS else ""
 
 
 def _strings(body: Any, depth: int = 0) -> Iterator[str]:
-    """Yield every string in the JSON, including keys, except those that stand for a missing value."""
+    """Yield every string in the JSON, including keys, but skip values that mean "missing"."""
     if isinstance(body, str) and body.strip().lower() not in NOTHING:
         yield body
     elif isinstance(body, dict) and depth < MAX_DEPTH:

@@ -1,4 +1,4 @@
-"""Check Campay while a gateway is set up: whether it accepts our credentials, and whether the clocks agree."""
+"""Check during gateway setup that Campay accepts our credentials and that our clocks agree."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
 class Met:
     """The result of the check.
 
-    `fault`: why Campay gave no token; "" if it gave one.
-    `ahead_s`: by how many seconds our clock is ahead of Campay's, give or take one; None if Campay sent no time.
+    `fault`: why Campay didn't issue a token, or "" if it did.
+
+    `ahead_s`: how many seconds our clock is ahead of Campay's, give or take one, or None if Campay didn't send its
+    time.
     """
 
     fault: str
@@ -29,9 +31,9 @@ class Met:
 
 
 def meet(settings: Settings) -> Met:
-    """Ask Campay for a token and nothing else.
+    """Request a token from Campay, without making any other request.
 
-    This blocks for up to `timeout_s`. Raises: SettingsWrong, as `Campay`.
+    This blocks for up to `timeout_s`. Raises: SettingsWrong, in the same cases as `Campay`.
     """
     http = Http(settings)
     fault = ""

@@ -1,7 +1,9 @@
-"""The client of Campay, which collects mobile money: its HTTP API, called in a few separate threads.
+"""A client for the HTTP API of Campay, which collects mobile money payments. Requests run in small, dedicated thread
+pools.
 
-A collection can end in three ways. If nothing was sent or Campay refuses, certainly no money moves. If Campay returns a
-transaction, its record shows what happens. Everything else is `Unclear`: money may move, and the gateway must find out.
+A collect request has three possible outcomes. If it was never sent or Campay rejects it, the customer definitely isn't
+charged. If Campay returns a transaction, the transaction's record shows what happens next. Anything else raises
+`Unclear`: the customer may be charged, and the gateway has to find out.
 """
 
 from __future__ import annotations
@@ -39,62 +41,64 @@ T = TypeVar("T")
 THREADS = 4
 AT_ONCE = THREADS + 32
 
-# A token is renewed this long before it ends, or in the last tenth of its life if that is shorter.
+# How long before expiry a token is renewed. Capped at a tenth of the token's lifetime.
 EARLY_S = 60.0
 
-# After a wrong clock or the restore of a very old backup, a history can span years. Each request then covers several
-# days, so that Campay is not flooded.
+# If the clock was wrong or a very old backup was restored, the history to fetch can span years. In that case each
+# request covers several days, to avoid flooding Campay.
 MAX_HISTORY_REQUESTS = 100
 
 DEFAULT_LIFE_S = 60.0
 LONGEST_LIFE_S = 86400.0
 TOKEN = re.compile(r"[!-~]{1,4096}")
-# HTTP statuses that mean wrong settings or too many requests. Campay has begun no payment then.
+# HTTP statuses caused by incorrect settings or rate limiting. They mean that Campay hasn't started a payment.
 NOT_THE_BUYERS_FAULT = frozenset({401, 403, 404, 405, 429})
 
 
 @dataclass(frozen=True)
 class Collected:
-    """Campay has asked the phone's owner to confirm."""
+    """An accepted collect request: Campay has asked the customer to confirm the payment on their phone."""
 
     reference: str
     ussd_code: str
 
 
 class Unclear(Exception):
-    """Campay may have received the request and may take the money. The message says why.
+    """Campay may have received the request and may charge the customer. The message explains what went wrong.
 
-    Never send the request again, because that could charge the buyer twice.
+    Never retry the request, because that could charge the customer twice.
     """
 
 
 class Campay:
-    """The client of Campay's HTTP API.
+    """A client for Campay's HTTP API.
 
-    A call waits up to `timeout_s` for a free thread. Each HTTP exchange then ends within `timeout_s`. A call needs one
-    exchange, and up to four if its token must be renewed. If the caller is cancelled, the work continues.
+    A call waits up to `timeout_s` for a free thread, and each HTTP request then has its own `timeout_s` deadline. A
+    call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
+    the work.
 
-    `on_answer`: as in `Http`. Raises: SettingsWrong if the trusted certificates cannot be read.
+    `on_answer`: see `Http`. Raises: SettingsWrong if the trusted certificates can't be read.
     """
 
     def __init__(self, settings: Settings, on_answer: Callable[[str, Answer], object] = lambda *_: None) -> None:
-        # Imported here, because importing requests takes 0.1 s, which a gateway without payments can save.
+        # Imported lazily: importing requests takes 0.1 s, and a gateway without payments doesn't need it.
         from cloudgrpc.integrations.campay.http import Http
 
         self.mode = settings.mode
         self._secrets = (settings.password, settings.username)
         self._http = Http(settings, on_answer)
         self._token = Token(self._http, settings.username, settings.password)
-        # Separate threads, so that buyers never wait for queries.
+        # Separate thread pools, so that customers never have to wait behind queries.
         self._collecting = CallThreads("campay-collect", settings.timeout_s)
         self._looking = CallThreads("campay-look", settings.timeout_s)
 
     async def collect(self, payment_id: str, amount_xaf: int, phone: str, description: str) -> Collected:
-        """Ask a phone's owner for money, once.
+        """Request a payment from a phone's owner. The request is only made once.
 
-        `payment_id`: our ID, which Campay keeps as `external_reference`. `phone`: 237 and nine digits.
-        Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if certainly no money can
-        move; else Unclear.
+        `payment_id`: our ID, which Campay stores as `external_reference`. `phone`: 237 followed by nine digits.
+
+        Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if the customer
+        definitely won't be charged; otherwise Unclear.
         """
         request = {
             "amount": str(amount_xaf),
@@ -110,8 +114,8 @@ class Campay:
                 "no usable response to the collect request for payment %s from %s: %s", payment_id, masked(phone), error
             )
             if error.was_sent:
-                # The mobile operator may still take the money. Reporting a failure could charge the buyer without
-                # delivering.
+                # The mobile network may still take the money. If we reported a failure, the customer could be charged
+                # and get nothing.
                 raise Unclear(str(error)) from None
             raise MobileMoneyDown(reason=error) from None
         try:
@@ -123,45 +127,48 @@ class Campay:
             raise
 
     async def transaction(self, reference: str) -> Record | None:
-        """Return Campay's own record of a transaction, or None if Campay does not know it. Raises: CampayDown."""
+        """Return Campay's record of a transaction, or None if it has no such transaction. Raises: CampayDown."""
         answer = await self._query("GET", f"/transaction/{quote(reference, safe='')}/")
-        # A 404 without JSON comes from a wrong URL, and says nothing about the transaction.
+        # A 404 without a JSON body means that the URL is wrong, and says nothing about the transaction.
         if answer.status == 404 and isinstance(answer.body, dict):
             return None
         return _readable(answers.record_in(self._body_of(answer)))
 
     async def find(self, payment_id: str, since: datetime, until: datetime) -> str | None:
-        """Return the reference of the transaction that names our payment, from Campay's history of these days.
+        """Search Campay's history in this date range for our payment, and return its transaction reference.
 
-        None means that there is none so far. Raises: CampayDown.
+        Returns None if there's no transaction for it yet. Raises: CampayDown.
         """
         return answers.find_payment(await self._history(since, until), payment_id)
 
     async def list_transactions(self, since: datetime, until: datetime) -> list[Listed]:
-        """Return every transaction in Campay's history of these days. Raises: CampayDown."""
+        """Return every transaction in Campay's history for this date range. Raises: CampayDown."""
         return answers.told_in(await self._history(since, until))
 
     async def balance(self) -> int:
-        """Return the balance of our account at Campay in XAF. Raises: CampayDown."""
+        """Return our Campay account balance in XAF. Raises: CampayDown."""
         body = self._body_of(await self._query("GET", "/balance/"))
         return _readable(answers.floor_xaf(body.get("total_balance")) if isinstance(body, dict) else None)
 
     def close(self) -> None:
-        """End all running exchanges. Otherwise the process would wait for them."""
+        """Abort all requests in progress, so that the process doesn't wait for them on exit."""
         self._http.close()
         self._collecting.close()
         self._looking.close()
 
     async def _history(self, since: datetime, until: datetime) -> list[dict[str, Any]]:
-        """Return each transaction of these days once. They are requested day by day, because a long list may be cut."""
+        """Return the transactions in this date range, without duplicates.
+
+        They're fetched day by day, because a long list may be truncated.
+        """
         first_day = since.astimezone(UTC).date()
         day_count = max(1, (until.astimezone(UTC).date() - first_day).days + 1)
         days_per_request = math.ceil(day_count / MAX_HISTORY_REQUESTS)
         by_reference = {}
         for offset in range(0, day_count, days_per_request):
             start = first_day + timedelta(days=offset)
-            # Campay does not document its time zone, or whether the last day is included. So each request ends on the
-            # day on which the next one starts, and a transaction may be listed twice.
+            # Campay doesn't document its time zone or whether the end date is inclusive. So each request ends on the
+            # day the next one starts, and a transaction may be listed twice.
             end = start + timedelta(days=days_per_request)
             days = {"start_date": start.isoformat(), "end_date": end.isoformat()}
             answer = await self._query("POST", "/history/", days)
@@ -176,10 +183,10 @@ class Campay:
             raise CampayDown(reason=error) from None
 
     def _ask(self, method: str, path: str, body: dict[str, str] | None) -> Answer:
-        """Send a request; this runs in a thread.
+        """Send an authenticated request. Runs in a worker thread.
 
-        If Campay refuses the token, renew it and send the request once more. That is safe, because Campay did nothing
-        for the refused request.
+        If Campay rejects the token, renew it and retry once. That's safe, because Campay didn't process the rejected
+        request.
         """
         token = self._token.get()
         answer = self._http.exchange(method, path, token, body)
@@ -188,9 +195,10 @@ class Campay:
         return answer
 
     def _collected(self, answer: Answer) -> Collected:
-        """Interpret Campay's answer to a collection. Raise a CloudError only if certainly no money moves.
+        """Interpret Campay's response to a collect request.
 
-        Any other answer without a reference raises Unclear, because the buyer may still be charged.
+        A CloudError is only raised if the customer definitely won't be charged. Any other response without a reference
+        raises Unclear, because they may still be charged.
         """
         reference = answers.reference_in(answer.body)
         if 200 <= answer.status < 300 and reference:
@@ -200,7 +208,8 @@ class Campay:
             raise answers.refusal(code, self._message_of(answer))
         if answer.status in NOT_THE_BUYERS_FAULT:
             raise MobileMoneyDown(reason=self._message_of(answer))
-        # A 408 may come from a proxy that no longer waited for Campay, so it does not prove a refusal.
+        # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
+        # rejected.
         if 400 <= answer.status < 500 and answer.status != 408:
             raise answers.refusal("", self._message_of(answer))
         raise Unclear(f"HTTP {answer.status} response has no reference: {self._message_of(answer)}")
@@ -215,7 +224,7 @@ class Campay:
 
 
 class CallThreads:
-    """A few separate threads for calls to an API.
+    """A small, dedicated thread pool for API calls.
 
     If the API hangs, the event loop's own threads stay free for other work.
     """
@@ -228,7 +237,7 @@ class CallThreads:
     async def run(self, work: Callable[[], T]) -> T:
         """Run `work` in a thread and return its result.
 
-        Raises: Unanswered, with `was_sent` false, if no thread is free in time; and what `work` raises.
+        Raises: Unanswered, with `was_sent` false, if no thread becomes free in time; anything that `work` raises.
         """
         if not self._slots.acquire(blocking=False):
             raise Unanswered(f"{AT_ONCE} requests are already in progress", was_sent=False)
@@ -236,7 +245,7 @@ class CallThreads:
         try:
             task = self._threads.submit(lambda: self._in_time(asked_at, work))
         except RuntimeError:
-            # The pool of threads is closed.
+            # The thread pool has been shut down.
             self._slots.release()
             raise Unanswered("the gateway is shutting down", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
@@ -248,7 +257,7 @@ class CallThreads:
     def _in_time(self, asked_at: float, work: Callable[[], T]) -> T:
         """Run `work`, unless it has waited too long for a thread.
 
-        Its caller may have given up by then, and the phone's owner would not understand a late request.
+        By then the caller may have given up, and a late payment request would confuse the customer.
         """
         if time.monotonic() - asked_at >= self._timeout_s:
             raise Unanswered(f"the request timed out after {self._timeout_s:g} s in the queue", was_sent=False)
@@ -256,9 +265,9 @@ class CallThreads:
 
 
 class Token:
-    """The token for all other calls, kept until shortly before it ends.
+    """The API token that authenticates all other requests, cached until shortly before it expires.
 
-    Safe to use from several threads: one of them renews the token for all.
+    Thread-safe: one thread renews the token for all of them.
     """
 
     def __init__(self, http: Http, username: str, password: str) -> None:
@@ -271,7 +280,7 @@ class Token:
         self._failure = ""
 
     def get(self, refused: str = "") -> str:
-        """Return a valid token. `refused`: the token that Campay no longer accepts.
+        """Return a valid token. `refused`: a token that Campay has rejected.
 
         Raises: Unanswered, with `was_sent` false.
         """
@@ -279,7 +288,7 @@ class Token:
         with self._lock:
             if self.now and self.now != refused and time.monotonic() < self._until:
                 return self.now
-            # Another thread has just failed, and a retry would take as long again.
+            # Another thread has just failed to renew the token, and a retry would take just as long.
             if self._failed_at >= asked_at:
                 raise Unanswered(self._failure, was_sent=False)
             try:
@@ -299,7 +308,7 @@ class Token:
         if answer.status != 200:
             raise Unanswered(self._refusal(answer), was_sent=True)
         if not isinstance(token, str) or not TOKEN.fullmatch(token):
-            # The answer is not quoted, because it may contain a token.
+            # Don't include the response in the error, because it may contain a token.
             raise Unanswered("the response has no valid token", was_sent=True)
         life_s = min(float(answers.floor_xaf(body.get("expires_in")) or DEFAULT_LIFE_S), LONGEST_LIFE_S)
         return token, started + life_s - min(EARLY_S, life_s / 10)

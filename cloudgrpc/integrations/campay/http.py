@@ -1,9 +1,9 @@
-"""One HTTP exchange with Campay, with its own connection and one deadline.
+"""Send HTTP requests to Campay, each with its own connection and a single overall deadline.
 
-If it fails, it reports whether the request may have been sent.
+When a request fails, the error says whether it may have been sent.
 
-No connection is reused. A request on a connection that Campay has just closed would fail without any sign whether it
-was read. The usual reaction, sending it again, could charge a person twice.
+Connections are never reused. A request on a connection that Campay has just closed would fail, with no way to tell
+whether Campay had read it. The usual remedy, retrying, could charge a customer twice.
 """
 
 from __future__ import annotations
@@ -34,17 +34,18 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay as Settings
 
-# This is the longest answer that is read. A day's history has far less.
+# The maximum response size. A day's history is much smaller.
 MAX_BYTES = 1 << 20
 
 READ_BYTES = 1 << 16
 
 
 class Http:
-    """Sends requests to Campay. Its calls block. Safe to use from several threads.
+    """Sends blocking requests to Campay. Thread-safe.
 
-    `on_answer` is called with the path and the answer of each exchange.
-    Raises: SettingsWrong if the trusted certificates cannot be read.
+    `on_answer` is called with the path and the response for each request.
+
+    Raises: SettingsWrong if the trusted certificates can't be read.
     """
 
     def __init__(self, settings: Settings, on_answer: Callable[[str, Answer], object] = lambda *_: None) -> None:
@@ -52,18 +53,18 @@ class Http:
         self._url = settings.api_url
         self._timeout_s = settings.timeout_s
         self._trust = _trust(settings.ca_file)
-        # The sandbox runs on this machine, where a proxy must not be used.
+        # The sandbox runs on this machine, so requests to it must not go through a proxy.
         self._proxies = {} if settings.mode == "sandbox" else get_environ_proxies(self._url)
         self._connections: set[Connection] = set()
         self._lock = threading.Lock()
         self._is_closed = False
-        # This is the Date header of the newest answer.
+        # The Date header of the latest response.
         self.date = ""
 
     def exchange(self, method: str, path: str, token: str = "", body: Mapping[str, str] | None = None) -> Answer:
-        """Send one request and return the answer. A redirect is returned as an answer, not followed.
+        """Send one request and return the response. Redirects are returned, not followed.
 
-        `path`: with its slashes at both ends. Raises: Unanswered.
+        `path`: includes the leading and trailing slashes. Raises: Unanswered.
         """
         with self._open_connection() as connection, requests.Session() as session:
             # Otherwise requests would replace our token with a password from .netrc.
@@ -80,7 +81,7 @@ class Http:
         return answer
 
     def close(self) -> None:
-        """End all running exchanges, and refuse new ones."""
+        """Abort all requests in progress, and reject new ones."""
         with self._lock:
             self._is_closed = True
             connections = tuple(self._connections)
@@ -106,9 +107,9 @@ class Http:
 
     @contextlib.contextmanager
     def _open_connection(self) -> Iterator[Connection]:
-        """Yield a new connection, which a timer cuts at the deadline of the whole exchange. Raises: Unanswered.
+        """Yield a new connection that a timer aborts at the request's overall deadline. Raises: Unanswered.
 
-        The connection is registered meanwhile, so that a stopping gateway can cut it too.
+        The connection is tracked while in use, so that the gateway can also abort it when shutting down.
         """
         connection = Connection(self._timeout_s)
         with self._lock:
@@ -128,15 +129,15 @@ class Http:
 
 
 class Connection(CancellableSocket):
-    """The connection of one exchange."""
+    """The connection for a single request."""
 
-    # This becomes true once TLS and any proxy are ready. No request is sent before that.
+    # Whether the connection is fully established, including TLS and any proxy. No request is sent until then.
     is_connected = False
 
     def reason(self, error: BaseException) -> str:
-        """Return in words why the exchange failed.
+        """Return a readable description of why the request failed.
 
-        The first cause is used, because the errors above it quote memory addresses.
+        This uses the root cause, because the exceptions that wrap it have memory addresses in their messages.
         """
         while deeper := error.__cause__ or error.__context__:
             error = deeper
@@ -150,10 +151,10 @@ class Connection(CancellableSocket):
 
 
 class _Adapter(HTTPAdapter):
-    """An HTTP adapter that uses the connection of its exchange and sends nothing twice."""
+    """An HTTP adapter that uses the given connection and never retries."""
 
     def __init__(self, connection: Connection) -> None:
-        # This is set first, because the base class's constructor creates the pools.
+        # Must be set first, because the base class's constructor creates the pools.
         self._connection = connection
         super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
 
@@ -172,7 +173,7 @@ class _Adapter(HTTPAdapter):
 
 
 class _ReportingConnection:
-    """A part of urllib3 connections: opens the socket through `connection`, and sets its `is_connected`."""
+    """A mixin for urllib3 connections that opens the socket through `connection` and sets its `is_connected`."""
 
     connection: Connection
     _dns_host: str
@@ -211,9 +212,10 @@ def _secure_pool(connection: Connection, *args: Any, **kwargs: Any) -> HTTPSConn
 
 
 def _answer(response: requests.Response, connection: Connection) -> Answer:
-    """Read the whole answer.
+    """Read the whole response.
 
-    Raises: OSError, also if `cut` ended the connection. Without this check, an incomplete answer could look complete.
+    Raises: OSError, including when `cut` has aborted the connection. Without that check, a truncated response could
+    look complete.
     """
     content = b""
     for piece in response.iter_content(READ_BYTES):
@@ -234,7 +236,7 @@ def _json(text: str) -> Any:
 
 
 def _trust(ca_file: str) -> str | bool:
-    """Return the file of trusted authorities, or True for those in the package requests. Raises: SettingsWrong."""
+    """Return the path of the CA file, or True to use the CAs bundled with requests. Raises: SettingsWrong."""
     if not ca_file:
         return True
     try:

@@ -1,6 +1,7 @@
-"""A local imitation of Campay: its HTTP API and its webhook calls. Each test phone number leads to a certain result.
+"""A local simulation of Campay's HTTP API and webhook calls. Each test phone number triggers a specific outcome.
 
-It takes no money. The gateway uses it exactly like Campay, so a laptop runs the same code as production.
+No money is charged. The gateway talks to the sandbox exactly as it does to Campay, so a laptop runs the same code as
+production.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 
 MAX_XAF = 1_000_000
 
-# A late answer takes longer than any client's timeout.
+# The delay before a late response, which is longer than any client's timeout.
 LATE_S = 60.0
 
 TOKEN_S = 3600
@@ -47,11 +48,11 @@ NAMES = {"mtn_momo": "MTN", "orange_money": "ORANGE"}
 class Sandbox:
     """The sandbox's state and its HTTP application, `app`.
 
-    `pace`: the factor for all delays. `journal`: the file that keeps the transactions; None keeps them in memory.
-    `tell`: is called with one line of text for everything worth reporting.
+    `pace`: a multiplier for all delays. `journal`: the file that stores the transactions, or None to keep them in
+    memory. `tell`: called with a line of text for each event worth reporting.
 
-    Tests control it from any thread with `settle`, `send_webhook`, `forget_tokens`, `webhook_method` and `token_s`.
-    They can read `transactions`, and `requests`, which counts the calls of each path.
+    Tests can control the sandbox from any thread with `settle`, `send_webhook`, `forget_tokens`, `webhook_method` and
+    `token_s`. They can also read `transactions`, and `requests`, which counts the requests to each path.
     """
 
     def __init__(
@@ -66,10 +67,10 @@ class Sandbox:
         tell: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.requests: Counter[str] = Counter()
-        # The webhook is called with this HTTP method.
+        # The HTTP method used to call the webhook.
         self.webhook_method = "GET"
         self.token_s = TOKEN_S
-        # A scenario with a late reply holds back its HTTP response for this long.
+        # How long a scenario with a late reply delays its HTTP response.
         self.late_s = LATE_S * pace
         self.webhook_url = webhook_url
         self._credentials = (username, password)
@@ -86,9 +87,9 @@ class Sandbox:
         return self._ledger.transactions
 
     def resume(self) -> None:
-        """Continue the transactions that an earlier run left unfinished.
+        """Resume the transactions that a previous run left unfinished.
 
-        Call this within the event loop that serves.
+        Call this from the event loop that serves the app.
         """
         for transaction in list(self.transactions.values()):
             self._start(transaction)
@@ -99,7 +100,7 @@ class Sandbox:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     def settle(self, reference: str, status: str) -> None:
-        """Set a transaction's status by hand. Its remaining steps are skipped."""
+        """Set a transaction's status manually, skipping its remaining steps."""
         transaction = self.transactions[reference]
         transaction.steps_done = len(play_of(transaction.phone).steps)
         self._become(transaction, status)
@@ -108,7 +109,10 @@ class Sandbox:
         self._tokens.clear()
 
     def send_webhook(self, reference: str, **changes: str) -> int:
-        """Call the webhook and return its HTTP status; 0 if nobody answers. `changes`: parameters to replace."""
+        """Call the webhook and return the HTTP status, or 0 if there's no response.
+
+        `changes`: parameters to override.
+        """
         fields = {**_webhook_parameters(self.transactions[reference]), "signature": self._signature(), **changes}
         kind = "params" if self.webhook_method == "GET" else "data"
         try:
@@ -125,7 +129,7 @@ class Sandbox:
         now = int(time.time())
         return signature_of({"iat": now, "exp": now + SIGNED_FOR_S}, self._key) if self._key else ""
 
-    # The steps of a transaction
+    # Transaction steps
 
     def _start(self, transaction: Transaction) -> None:
         if transaction.steps_done < len(play_of(transaction.phone).steps):
@@ -134,17 +138,17 @@ class Sandbox:
             task.add_done_callback(self._tasks.discard)
 
     async def _play(self, transaction: Transaction) -> None:
-        """Take a transaction through the remaining steps of its phone number's scenario, each at its time.
+        """Run the remaining steps of a transaction's scenario, each at its scheduled time.
 
-        A step sets the status, and then calls the gateway's webhook `rings` times. Steps that were done before a
-        restart are skipped.
+        Each step sets the status and then calls the gateway's webhook `rings` times. Steps completed before a restart
+        are skipped.
         """
         steps = play_of(transaction.phone).steps
         for number, step in enumerate(steps, 1):
             if number <= transaction.steps_done:
                 continue
             await asyncio.sleep(max(0.0, transaction.made_at + step.after_s * self._pace - time.time()))
-            # Somebody has settled the transaction by hand meanwhile.
+            # The transaction was settled manually while we were sleeping.
             if number <= transaction.steps_done:
                 return
             transaction.steps_done = number
@@ -160,7 +164,7 @@ class Sandbox:
     # The HTTP API
 
     def _build(self) -> Starlette:
-        """Return the web application with Campay's routes. Each call is counted, so that tests can check it."""
+        """Build the web application with Campay's routes. Requests are counted, so that tests can check them."""
         routes = [
             Route("/api/token/", self._counted(self._token), methods=["POST"]),
             Route("/api/collect/", self._counted(self._signed_in(self._collect)), methods=["POST"]),
@@ -198,10 +202,10 @@ class Sandbox:
         return JSONResponse({"token": token, "expires_in": self.token_s})
 
     async def _collect(self, request: Request) -> Response:
-        """Answer a request for money as Campay does: check it, and then follow the scenario of its phone number.
+        """Validate a collect request as Campay does, then follow the scenario for its phone number.
 
-        A scenario may refuse the request, or create a transaction, even one with a wrong amount. `_reply` starts its
-        steps, and may delay or spoil the answer on purpose.
+        A scenario may reject the request or create a transaction, possibly for the wrong amount. `_reply` starts the
+        transaction's steps, and may deliberately delay or break the response.
         """
         fields = await _fields(request)
         phone = str(fields.get("from", ""))
@@ -230,10 +234,10 @@ class Sandbox:
         return await self._reply(request, play, made, USSD[operator])
 
     async def _reply(self, request: Request, play: Scenario, made: Transaction, ussd_code: str) -> Response:
-        """Start the transaction, and answer as the scenario `play` says: normally, late, cut off or with an error.
+        """Start the transaction and respond as its scenario says: normally, late, with an error or not at all.
 
-        The transaction starts in every case. This imitates a buyer who may be charged although the gateway got no
-        answer.
+        The transaction always starts. This simulates a customer who may be charged even though the gateway got no
+        response.
         """
         if play.reply is Reply.LATE:
             await _until_gone(request, self.late_s)
@@ -255,7 +259,7 @@ class Sandbox:
         return JSONResponse(transaction.record())
 
     async def _history(self, request: Request) -> Response:
-        """Answer with the transactions that were created from `start_date` to `end_date`, both included, in UTC."""
+        """Respond with the transactions created from `start_date` to `end_date` inclusive, in UTC."""
         fields = {**request.query_params, **await _fields(request)}
         try:
             first, last = (datetime.fromisoformat(str(fields[key])).date() for key in ("start_date", "end_date"))
@@ -277,7 +281,7 @@ class Sandbox:
 
 
 def _operator(phone: str) -> str | None:
-    """Return the operator of a phone number: None if it is no number, "" if the operator is not supported."""
+    """Return a phone number's mobile network: None if the number is invalid, "" if it's unsupported."""
     if not (phone.isascii() and phone.isdigit() and phone.startswith(COUNTRY)):
         return None
     if len(phone) != len(COUNTRY) + LOCAL_DIGITS:
@@ -290,7 +294,6 @@ def _operator(phone: str) -> str | None:
 
 
 def _webhook_parameters(transaction: Transaction) -> dict[str, str]:
-    """Return the parameters of a webhook call."""
     names = ("status", "reference", "currency", "operator", "code", "operator_reference", "external_reference")
     record = transaction.record()
     return {**{name: str(record[name]) for name in names}, "amount": str(transaction.amount), "external_user": ""}
@@ -305,7 +308,7 @@ async def _fields(request: Request) -> dict[str, Any]:
 
 
 async def _until_gone(request: Request, timeout_s: float) -> None:
-    """Wait until the client disconnects, but no longer than `timeout_s` seconds."""
+    """Wait up to `timeout_s` seconds for the client to disconnect."""
     try:
         async with asyncio.timeout(timeout_s):
             while (await request.receive())["type"] != "http.disconnect":
@@ -315,7 +318,7 @@ async def _until_gone(request: Request, timeout_s: float) -> None:
 
 
 async def _cut(request: Request) -> Response:
-    """End the connection without an answer. ASGI cannot do that, so `HttpListener` offers it."""
+    """Drop the connection without responding. ASGI can't do this, so `HttpListener` provides a hook."""
     request.scope["cloudgrpc.abort"]()
     await _until_gone(request, 1.0)
     # This response is never sent.

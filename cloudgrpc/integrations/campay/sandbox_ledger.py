@@ -1,6 +1,6 @@
-"""The sandbox's transactions, kept in a journal so that they survive a restart.
+"""The sandbox's transactions, stored in a journal so that they survive a restart.
 
-<data folder>/campay_sandbox.jsonl     one line for each change, with all fields; a transaction's last line counts
+<data folder>/campay_sandbox.jsonl     one line per change, with all fields; a transaction's last line wins
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ FEE_PERCENT = 2
 
 @dataclass
 class Transaction:
-    """A payment at the sandbox, with amounts in XAF."""
+    """A payment in the sandbox. Amounts are in XAF."""
 
     external_reference: str
     phone: str
@@ -43,13 +43,13 @@ class Transaction:
         return round(self.amount * (100 - FEE_PERCENT) / 100, 2)
 
     def become(self, status: str) -> None:
-        """Set the status, and the details that belong to it."""
+        """Set the status and the fields that depend on it."""
         self.status = status
         self.reason = "The payer declined on the phone" if status == FAILED else ""
         self.operator_reference = str(secrets.randbelow(10**10)) if status == SUCCESSFUL else ""
 
     def record(self) -> dict[str, object]:
-        """Return the transaction as Campay's API does."""
+        """Return the transaction in the format of Campay's API."""
         return {
             "reference": self.reference,
             "external_reference": self.external_reference,
@@ -67,7 +67,7 @@ class Transaction:
         }
 
     def entry(self) -> dict[str, object]:
-        """Return the transaction as Campay's history does."""
+        """Return the transaction in the format of Campay's history."""
         return {
             "datetime": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.made_at)),
             "code": self.code,
@@ -85,7 +85,7 @@ class Transaction:
 
 
 class Ledger:
-    """All transactions by reference. `journal`: None keeps them in memory only. Raises: LocalFile."""
+    """All transactions, keyed by reference. If `journal` is None, they're only kept in memory. Raises: LocalFile."""
 
     def __init__(self, journal: Path | None) -> None:
         self.transactions: dict[str, Transaction] = {}
@@ -106,7 +106,10 @@ class Ledger:
                 journal.write(json.dumps(asdict(transaction)) + "\n")
 
     def _read(self, journal: Path) -> None:
-        """Load the journal's transactions, and end an incomplete last line so that the next one is readable."""
+        """Load the transactions from the journal.
+
+        If the last line is incomplete, add a newline so that the next line written can be parsed.
+        """
         text = journal.read_text(encoding="utf-8", errors="replace")
         for line in text.splitlines():
             try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-# The test numbers begin like this, and two digits follow.
+# Prefixes of the test numbers. Two more digits follow.
 MTN_NUMBERS = "2376700000"
 
 ORANGE_NUMBERS = "2376900000"
@@ -15,26 +15,27 @@ PENDING = "PENDING"
 
 
 class Reply(StrEnum):
-    """How /collect/ is answered."""
+    """How the sandbox responds to /collect/."""
 
     TOLD = "told"
-    # The answer comes after the client's timeout.
+    # The response arrives after the client's timeout.
     LATE = "late"
-    # The answer is HTTP 500.
+    # HTTP 500.
     ERROR = "error"
-    # The connection ends without an answer.
+    # The connection is dropped without a response.
     CUT = "cut"
-    # The answer has Campay's code ER301.
+    # Campay's error code ER301.
     REFUSED = "refused"
-    # The answer is HTTP 400 without a code.
+    # HTTP 400 without an error code.
     THROTTLED = "throttled"
 
 
 @dataclass(frozen=True)
 class Step:
-    """A change of a transaction's status.
+    """A change in a transaction's status.
 
-    `after_s`: seconds since the transaction was created. `rings`: how often the webhook is called then.
+    `after_s`: seconds since the transaction was created. `rings`: how many times the webhook is called after the
+    change.
     """
 
     after_s: float
@@ -46,7 +47,7 @@ class Step:
 class Scenario:
     """The sandbox's behaviour for a test phone number.
 
-    `is_made`: whether a transaction is created. `extra_xaf`: how much more than the requested amount it is.
+    `is_made`: whether a transaction is created. `extra_xaf`: how much the transaction exceeds the requested amount by.
     """
 
     words: str
@@ -59,7 +60,7 @@ class Scenario:
 AT_ONCE = Scenario("succeeds immediately", (Step(0, SUCCESSFUL, 1),))
 ANY_OTHER = Scenario("pending for 5 s, then succeeds", (Step(5, SUCCESSFUL, 1),))
 
-# By the last two digits of the test number.
+# Keyed by the last two digits of the test number.
 PLAYS: dict[int, Scenario] = {
     **dict.fromkeys(range(1, 11), AT_ONCE),
     11: Scenario("fails after 2 s: declined on the phone", (Step(2, FAILED, 1),)),
@@ -91,16 +92,16 @@ PLAYS: dict[int, Scenario] = {
 
 
 def play_of(phone: str) -> Scenario:
-    """Return the scenario for a phone number of 237 and nine digits."""
+    """Return the scenario for a phone number, given as 237 followed by nine digits."""
     head = phone[:-2]
     tail = phone[-2:]
     return PLAYS.get(int(tail), ANY_OTHER) if head in (MTN_NUMBERS, ORANGE_NUMBERS) else ANY_OTHER
 
 
 def table() -> list[str]:
-    """Return lines that show people the test numbers and their scenarios.
+    """Return the lines of a readable table of the test numbers and their scenarios.
 
-    The first numbers all succeed at once, so they share one line.
+    The first few numbers all succeed immediately, so they share a line.
     """
     numbers = sorted(PLAYS)
     first_of_all = numbers[0]

@@ -1,4 +1,4 @@
-"""Verify that a webhook call comes from Campay: it carries an HS256 JWT that is signed with the app's webhook key."""
+"""Verify that a webhook request comes from Campay, by checking its HS256 JWT against the app's webhook key."""
 
 from __future__ import annotations
 
@@ -9,41 +9,41 @@ import jwt
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-# No other algorithm is accepted. If the caller could choose it, anybody could sign: with "none", or with an algorithm
-# that takes our key for a public key.
+# The only accepted algorithm. If the sender could choose, anyone could forge a signature by using "none", or an
+# algorithm that treats our key as a public key.
 ALGORITHM = "HS256"
 
-# This is the block size of SHA-256.
+# The block size of SHA-256.
 BLOCK_BYTES = 64
 
 
 def is_signed(signature: str, key: str) -> bool:
-    """Return whether the signature was made with this key. Every fault, also an empty key, is False and never raises.
+    """Return whether the signature was made with this key.
 
-    The comparison takes constant time. A valid signature proves nothing about the call's parameters, because it does
-    not cover them.
+    Never raises: any problem, including an empty key, returns False. The comparison runs in constant time. The
+    signature doesn't cover the request's parameters, so a valid signature proves nothing about them.
     """
     if not signature or not key:
         return False
-    # `iat` and `nbf` come from another machine's clock, which may run slightly ahead of ours. The gateway expects no
-    # certain audience, subject or ID.
+    # `iat` and `nbf` come from another machine's clock, which may be slightly ahead of ours. The gateway doesn't expect
+    # any particular audience, subject or ID.
     options: Any = dict.fromkeys(["verify_aud", "verify_iat", "verify_nbf", "verify_sub", "verify_jti"], False)
     try:
         jwt.decode(signature, _padded(key), algorithms=[ALGORITHM], options=options)
     except (jwt.PyJWTError, ValueError, TypeError, RecursionError):
-        # A header with endless nesting raises RecursionError.
+        # A very deeply nested header raises RecursionError.
         return False
     return True
 
 
 def signature_of(claims: Mapping[str, object], key: str) -> str:
-    """Sign claims as Campay does. The sandbox uses this."""
+    """Sign claims the way Campay does. Used by the sandbox."""
     return jwt.encode(dict(claims), _padded(key), algorithm=ALGORITHM)
 
 
 def _padded(key: str) -> bytes:
-    """Pad the key with zeros, which does not change the signature, because HMAC does the same.
+    """Pad the key with zeros. HMAC does the same, so the signature doesn't change.
 
-    Campay chooses the key. PyJWT would warn at every call that a short one is too short.
+    Campay chooses the key, and without padding PyJWT would warn about a short key on every call.
     """
     return key.encode().ljust(BLOCK_BYTES, b"\0")

@@ -1,1 +1,1 @@
-"""Store the metadata of accounts: sessions, quotas, rate limits and admin keys."""
+"""Store account metadata: sessions, quotas, rate limits and admin keys."""

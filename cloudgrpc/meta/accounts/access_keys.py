@@ -1,4 +1,6 @@
-"""Create, list and end access keys. `user` is an account's ID or address, and `cause` goes into the event."""
+"""Create, list and revoke access keys. `user` is an account ID or email address, and `cause` is passed on to
+the event.
+"""
 
 from __future__ import annotations
 
@@ -37,17 +39,20 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import KeyTerms
     from cloudgrpc.meta.files.tree import Limits
 
-# One account may have this many keys.
+# The maximum number of keys per account.
 MAX_KEYS = 100
 
 
 @dataclass(frozen=True)
 class ListedKey:
-    """A key with its last use. `state`: "active", or why it does not work: "expired", "folder_gone", "blocked"."""
+    """An access key and details of its last use.
+
+    `state` is "active", or the reason the key doesn't work: "expired", "folder_gone" or "blocked".
+    """
 
     key_id: str
     name: str
-    # This is the folder's present path, or "" if it was deleted.
+    # The folder's current path, or "" if it was deleted.
     folder: str
     is_read_only: bool
     is_for_backups: bool
@@ -63,24 +68,26 @@ class ListedKey:
 
 
 def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> ListedKey:
-    """Create a key, and its folder if that is missing and the key can write.
+    """Create a key. If the key can write and its folder doesn't exist, create the folder too.
 
-    `digest` is the keyed digest of the key, which is itself never stored. `limits` bound the depth and the path of the
-    folders that are created. An operator may create a key only for a service account, to which nobody has signed in.
+    `digest` is the key's keyed digest; the key itself is never stored. `limits` restricts the depth and path length of
+    any new folders. An admin can only create a key for a service account, which is one that no one has ever signed in
+    to.
+
     Raises: UserUnknown, NoServiceAccount, InvalidField, AccessKeyTaken, TooManyAccessKeys, TooDeep, PathTooLong.
     """
     account_id = users.find(user).account_id
     is_by_operator = bool(cause.get("operator"))
     tree.lock([account_id])
     account = users.find(account_id)
-    # An admin key must not open the files of a person.
+    # An admin key must not give access to a real person's files.
     if is_by_operator and account.last_login_at is not None:
         raise NoServiceAccount(email=account.email)
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason=faults.NotInFuture())
     AccessKey.delete().where(AccessKey.account == account_id, _is_lapsed()).execute()
     names = [key.name for key in _of(account_id)]
-    # A device's name is numbered if it is taken, because two phones of one model report the same name.
+    # Two phones of the same model report the same name, so add a number to a device name that's already taken.
     if terms.is_for_device:
         numbered = (f"{terms.name} ({number})" for number in itertools.count(2))
         terms = replace(terms, name=next(one for one in itertools.chain([terms.name], numbered) if one not in names))
@@ -99,7 +106,7 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         is_for_device=terms.is_for_device,
         is_by_operator=is_by_operator,
         created_at=now(),
-        # A device's key lapses unless it is used in time. Its first use removes this end.
+        # A device key expires unless it's used in time. Its first use clears the expiry.
         until_at=now() + FIRST_USE_US if terms.is_for_device else terms.until_at,
     )
     listed = _view(account, key)
@@ -116,7 +123,10 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
 
 
 def create_once(account_id: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> None:
-    """Create a key unless the account has it. Raises: DeviceLinkEnded if another account has it, as `create`."""
+    """Create a key unless the account already has it.
+
+    Raises: DeviceLinkEnded if another account has the key, and the same errors as `create`.
+    """
     tree.lock([account_id])
     key = AccessKey.get_or_none(AccessKey.digest == digest)
     if key is None:
@@ -126,19 +136,22 @@ def create_once(account_id: str, terms: KeyTerms, digest: str, limits: Limits, *
 
 
 def waiting_owner(digest: str) -> str:
-    """Return the address of the account with this key if it waits for the first use by its device, or else ""."""
+    """Return the owner's email address if this device key is still awaiting its first use, or "" if not."""
     query = Account.select(Account.email).join(AccessKey).where(AccessKey.digest == digest)
     return str(query.where(AccessKey.is_for_device, AccessKey.until_at > now()).scalar() or "")
 
 
 def list_all(user: str) -> list[ListedKey]:
-    """Return the keys of an account, the newest first. Raises: UserUnknown."""
+    """Return an account's keys, newest first. Raises: UserUnknown."""
     account = users.find(user)
     return [_view(account, key) for key in _of(account.account_id)]
 
 
 def end(user: str, name: str, *, with_links: bool = False, **cause: Any) -> None:
-    """End the key with this ID or name, and if asked the links that it made. Raises: UserUnknown, AccessKeyUnknown."""
+    """Revoke the key with this ID or name, and optionally disable the links it created.
+
+    Raises: UserUnknown, AccessKeyUnknown.
+    """
     keys = _of(users.find(user).account_id)
     key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
     if key is None:
@@ -154,15 +167,15 @@ def end_all(account_id: str, **cause: Any) -> None:
 
 
 def _end(key: AccessKey, cause: dict[str, Any]) -> None:
-    """Delete a key, and free the quota that its unfinished uploads have reserved."""
+    """Delete a key and release the quota reserved by its unfinished uploads."""
     is_its = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
-    # An upload into a shared folder reserves quota in its owner's drive, so that drive is locked too.
+    # An upload to a shared folder reserves quota in the folder owner's drive, so lock that drive too.
     owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_its)))
     tree.lock([key.account_id, *owners.values()])
     for upload_id in owners:
         uploads.abandon(upload_id)
     if key.delete_instance():
-        # The revocation keeps the restore of an earlier backup from bringing the key back.
+        # Record the revocation so that restoring an earlier backup doesn't bring the key back.
         revocations.note(Kind.ACCESS_KEY, key.key_id)
         events.record(kinds.KeyEnded(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
 
@@ -173,14 +186,15 @@ def _of(account_id: str) -> list[AccessKey]:
 
 
 def _is_lapsed() -> Any:
-    """Return the condition for keys that no device has used in time."""
+    """Return the SQL condition for device keys that expired before their first use."""
     return AccessKey.is_for_device & AccessKey.until_at.is_null(False) & (AccessKey.until_at <= now())
 
 
 def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
-    """Return the ID of the folder to which a key is confined, or "" for the whole drive.
+    """Return the ID of the folder that a key is restricted to, or "" for the whole drive.
 
-    `terms.folder` holds the names on the folder's path. Missing folders are created, unless the key can only read.
+    `terms.folder` contains the components of the folder's path. Missing folders are created, unless the key is
+    read-only.
     """
     owner = users.Owner(account.account_id, account.email, account.root_id)
     folder_id = ""

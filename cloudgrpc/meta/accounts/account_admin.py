@@ -1,4 +1,4 @@
-"""Let operators create, rename, disable and remove accounts, and set quotas. Each change records an event."""
+"""Let admins create, rename, disable and remove accounts, and set quotas. Each change records an event."""
 
 from __future__ import annotations
 
@@ -47,10 +47,11 @@ def create(
     notify: bool,
     quota_bytes: int | None = None,
 ) -> str:
-    """Create an account, and return its ID.
+    """Create an account and return its ID.
 
-    `policy` limits the sum of all quotas, and gives the account's quota unless `quota_bytes` does. `operator` is the
-    name of the admin key. With `notify`, a mail tells the owner about the account.
+    `policy` limits the total of all quotas, and provides the account's quota if `quota_bytes` isn't given. `operator`
+    is the name of the admin key. If `notify` is set, the owner gets an email about the new account.
+
     Raises: EmailTaken, PoolPromised.
     """
     overcommit.lock_quotas()
@@ -58,7 +59,7 @@ def create(
     follows_disks = quota_bytes is None and overcommit.follows_disks(policy)
     if quota_bytes is None:
         quota_bytes = overcommit.new_quota_bytes(policy)
-    # A drive that is sold out must still pass the trial of an upgrade, whose account exists only for a moment.
+    # A sold-out server must still pass an upgrade's smoke test, whose account only exists briefly.
     if not is_trial_address(email):
         overcommit.check(quota_bytes, policy, PoolPromised)
     account_id: str = accounts.create(email, full_name, quota_bytes, follows_disks=follows_disks).account_id
@@ -69,10 +70,11 @@ def create(
 
 
 def rename(user: str, full_name: str, email: str, operator: str, visitor: Visitor) -> str:
-    """Change the name and the address of an account, and return its ID. "" keeps a value.
+    """Change an account's name and email address, and return its ID. Pass "" to leave a value unchanged.
 
-    `user` is the account's ID or present address. A new address also ends all sessions, access keys and passkeys, so
-    the owner must sign in again with that address.
+    `user` is the account's ID or current email address. Changing the address also revokes all sessions, access keys and
+    passkeys, so the owner has to sign in again with the new address.
+
     Raises: UserUnknown, EmailTaken.
     """
     overcommit.lock_quotas()
@@ -97,13 +99,13 @@ def remove(user: str, confirmation: str, operator: str, visitor: Visitor, if_mat
     types as a guard against removing the wrong account.
     Raises: UserUnknown, InvalidField, PreconditionFailed, PaymentOpen.
     """
-    # While this lock is held, no payment begins.
+    # No payment can start while this lock is held.
     overcommit.lock_quotas()
     account = _locked(user)
     if confirmation.strip().lower() != account.email:
         raise InvalidField(field="confirmation", reason=faults.NotConfirmed())
     preconditions.check(if_match, lambda: users.change_tokens([account])[account.account_id], account.email)
-    # Anybody can order a transfer, so only a claimed one stands in the way.
+    # Anyone can place an order to pay by transfer, so only a claimed transfer blocks the removal.
     is_unclaimed = (Payment.mode == TRANSFER) & Payment.claimed_at.is_null()
     if (
         Payment.select()
@@ -126,10 +128,11 @@ def set_quota(
     *,
     follows_disks: bool = False,
 ) -> str:
-    """Set the quota of an account, and return the account's ID. `user` is that ID or the e-mail address.
+    """Set an account's quota and return the account's ID. `user` is the ID or email address.
 
-    The quota may be lower than the storage that is already used. The account can then store nothing more. If
-    `expected_bytes` is not None, the present quota must equal it. Without `follows_disks`, the quota then stays.
+    The quota can be lower than the current usage, in which case the account can't store anything more. If
+    `expected_bytes` isn't None, the current quota must equal it. The new quota stays fixed unless `follows_disks` is
+    set.
 
     Raises: UserUnknown, QuotaMoved.
     """
@@ -146,10 +149,10 @@ def set_quota(
 
 
 def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
-    """Disable an account: end its sessions and refuse every sign-in. Return the account's ID.
+    """Disable an account, signing out its sessions and rejecting all sign-ins. Return the account's ID.
 
-    Its files stay. Its shares and links work again once it is enabled. If the account is already disabled, only the
-    reason is replaced.
+    The files are kept, and the account's shares and links work again once it's re-enabled. If the account is already
+    disabled, only the reason is updated.
 
     Raises: UserUnknown.
     """
@@ -160,7 +163,8 @@ def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
         Account.account_id == account.account_id
     ).execute()
     accounts.end_operator_link(account.account_id)
-    # The sessions stay as tombstones until the account is enabled, so that their holders can learn why they ended.
+    # Keep the sessions as tombstones until the account is re-enabled, so that clients can be told why they were signed
+    # out.
     is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
     ended = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
     revocations.note(Kind.ACCOUNT, account.account_id)
@@ -170,13 +174,13 @@ def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
 
 
 def enable(user: str, operator: str, visitor: Visitor) -> str:
-    """Allow sign-in to a disabled account again. Return the account's ID. Raises: UserUnknown."""
+    """Re-enable a disabled account and return its ID. Raises: UserUnknown."""
     account = _locked(user)
     if account.disabled_at is not None:
-        # These sessions are the tombstones that `disable` has left.
+        # These sessions are the tombstones left by `disable`.
         Session.delete().where(Session.account == account.account_id).execute()
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
-        # Enabling is journalled like disabling, so that the restore of an earlier backup does not undo it.
+        # Enabling is journalled just like disabling, so that restoring an earlier backup doesn't undo it.
         revocations.note(Kind.ACCOUNT, account.account_id)
         events.record(
             kinds.Enabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator
@@ -189,12 +193,12 @@ def _cause(operator: str, visitor: Visitor) -> dict[str, Any]:
 
 
 def _locked(user: str) -> Account:
-    """Lock an account's row, and return its present content. Raises: UserUnknown."""
+    """Lock an account's row and return its current values. Raises: UserUnknown."""
     account_id = users.find(user).account_id
     account: Account | None = locked(
         Account.select().where((Account.account_id == account_id) & users.IS_NOT_REMOVED)
     ).first()
-    # The account was removed during the wait for the lock.
+    # The account was removed while we were waiting for the lock.
     if account is None:
         raise UserUnknown(user=user)
     return account

@@ -1,6 +1,6 @@
-"""Store accounts, sign-in codes, proofs that an address was verified, and sessions.
+"""Store accounts, sign-in codes, proofs of email verification, and sessions.
 
-Callers pass only keyed digests of codes and tokens, never the codes and tokens themselves.
+Callers only pass keyed digests of codes and tokens, never the codes and tokens themselves.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Caller:
-    """The signed-in person who makes a call, with the account and the session. Times are microseconds since 1970."""
+    """The signed-in user making a request, with their account and session. Times are in microseconds since 1970."""
 
     account_id: str
     email: str
@@ -55,15 +55,15 @@ class Caller:
     root_id: str
     created_at: int
     session_id: str
-    # This is None for an access key without an end.
+    # None for an access key that never expires.
     session_expires_at: int | None
-    # The files of a closed account are deleted at this time. It is None if the account is open.
+    # When a closed account's files will be deleted, or None if the account is open.
     closes_at: int | None
-    # The session was checked at this time.
+    # When the session was checked.
     read_at: int = field(default=0, compare=False)
-    # With an access key, `root_id` is the key's folder, and `session_id` is "".
+    # The access key in use, if any. With a key, `root_id` is the key's folder and `session_id` is "".
     key: KeyScope | None = None
-    # The same as `session_id` if the shell or the library has opened the session, and otherwise "".
+    # The same as `session_id` if the session was opened by the shell or the library, otherwise "".
     shell_id: str = ""
     # The session was opened by an admin, for `admin import`.
     is_import: bool = False
@@ -71,7 +71,7 @@ class Caller:
 
 @dataclass(frozen=True)
 class AccountRow:
-    """What decides whether the owner of a session or an access key may call, and who they are."""
+    """The account columns that identify the owner of a session or access key and decide whether they have access."""
 
     account_id: str
     email: str
@@ -132,13 +132,13 @@ class NewSession:
     digest: str
     valid_us: int
     visitor: Visitor
-    # Each use lets the session last for another `valid_us`.
+    # Whether each use extends the session by another `valid_us`.
     is_renewed: bool = False
 
 
 @dataclass(frozen=True)
 class Remembered:
-    """Whether a mail may be sent, and the seed of the code that it must hold."""
+    """Whether an email may be sent, and the seed of the code that it must contain."""
 
     grant: Grant
     seed: str
@@ -154,28 +154,30 @@ def remember_code(
     seed: str = "",
     link_digest: str = "",
 ) -> Remembered:
-    """Store a new sign-in code for an e-mail address, or prolong the one that is still valid.
+    """Store a new sign-in code for an email address, or extend the current one if it's still valid.
 
-    So there is never more than one code to guess, and asking again gives no further attempts.
+    This way there's never more than one code to guess, and requesting another doesn't give any extra attempts.
 
-    `rules` are the rate limits for requesting codes. Raises: TooManyCodes if one of them is exceeded.
+    `rules` are the rate limits for requesting codes. Raises: TooManyCodes if any of them is exceeded.
 
-    `spend` takes the mail from a budget. Raises: MailBudgetSpent.
-    `digest` and `link_digest` are those of the new code and of the mail's link. Both derive from the random `seed`. If
-    an earlier code is still valid, its seed is returned instead, so that the caller mails that code again.
+    `spend` charges the email to a budget. Raises: MailBudgetSpent.
+
+    `digest` and `link_digest` are the digests of the new code and the emailed link, which are both derived from the
+    random `seed`. If an earlier code is still valid, its seed is returned instead, so that the caller resends that
+    code.
     """
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyCodes(seconds=in_seconds(wait))
     grant = spend() if spend else Grant.MAIL
     if grant is Grant.NO_MAIL:
-        # A code that is not mailed must match nothing. Only a guess could match it, and no limit on mails counts
-        # guesses.
+        # A code that isn't emailed must never match. It could only be matched by guessing, and the email limits don't
+        # count guesses.
         digest = "unsent"
         seed = ""
         link_digest = ""
     moment = now()
-    # Devices that have verified the address before have a code of their own, which strangers cannot spoil.
+    # Devices that have verified the address before get a separate code, which other callers can't invalidate.
     subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     valid = sent if sent and sent.is_valid(moment) else None
@@ -196,12 +198,12 @@ def remember_code(
 
 
 def resend_limit(subject: str) -> str:
-    """Return the name of the rate limit that keeps two codes to one address apart."""
+    """Return the name of the rate limit that spaces out codes sent to the same address."""
     return f"code {subject}"
 
 
 def wait_with_valid_code(subject: str, rule: RateLimit) -> int:
-    """Return the microseconds for which `rule` delays another code, or 0 if the last one can no longer be used."""
+    """Return the microseconds until `rule` allows another code, or 0 if the last code is no longer usable."""
     is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
     return (
         rate_limits.wait([rule])
@@ -211,9 +213,9 @@ def wait_with_valid_code(subject: str, rule: RateLimit) -> int:
 
 
 def forget_code(email: str, digest: str, rule: str, visitor: Visitor) -> None:
-    """Delete the code with this digest, which could not be delivered. A code from an earlier mail stays.
+    """Delete the code with this digest because it couldn't be delivered. A code from an earlier email is kept.
 
-    Reset the rate limit `rule`, so that a new mail can be requested.
+    Also reset the rate limit named `rule`, so that a new email can be requested.
     """
     subject = parties.subject(email, visitor)
     OtpChallenge.delete().where(OtpChallenge.email == subject, OtpChallenge.digest == digest).execute()
@@ -224,10 +226,10 @@ def forget_code(email: str, digest: str, rule: str, visitor: Visitor) -> None:
 def judge_code(
     email: str, digest: str, proof_digest: str, rules: Sequence[RateLimit], visitor: Visitor
 ) -> tuple[Verdict, int]:
-    """Check a typed code, record the attempt, and return the verdict with the number of attempts left.
+    """Check a typed code, record the attempt, and return the verdict and the number of attempts left.
 
-    A correct code is deleted. A proof that the address was verified is stored under `proof_digest`. A wrong code raises
-    no exception, because that would roll back the record of the attempt.
+    A correct code is deleted, and proof that the address was verified is stored under `proof_digest`. A wrong code
+    doesn't raise an exception, because that would roll back the recorded attempt.
 
     Raises: TooManyTries if a rate limit in `rules` is exceeded.
     """
@@ -235,8 +237,8 @@ def judge_code(
     if wait:
         raise TooManyTries(seconds=in_seconds(wait))
     moment = now()
-    # Devices that have verified the address before have a code of their own. For other callers, the subject is the
-    # plain address.
+    # Devices that have verified the address before have a separate code. For other callers, the subject is just the
+    # email address.
     subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, moment)
@@ -258,14 +260,14 @@ def judge_code(
 
 
 def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) -> str:
-    """Exchange a mail's link for a proof, as `judge_code` does with its code. Return the subject that it was kept for.
+    """Exchange an emailed link for a proof, as `judge_code` does for a code. Return the link's subject key.
 
-    A link cannot be guessed, so it has no limit on attempts, and the wrong codes of a stranger do not spoil it.
+    A link can't be guessed, so it has no attempt limit, and wrong codes entered by someone else don't invalidate it.
 
     Raises: SignInLinkWrong.
     """
     moment = now()
-    # Both subjects are tried, because the link may be opened in any browser.
+    # Try both subjects, because the link could be opened in any browser.
     for subject in (parties.on_known_devices(email), email):
         row = _code(subject)
         if row and row.link_digest == link_digest and moment < row.expires_at:
@@ -275,19 +277,22 @@ def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) 
 
 
 def _accept(email: str, subject: str, proof_digest: str, visitor: Visitor) -> None:
-    """Replace a code and its link by the proof that the address was verified.
+    """Replace a code and its link with proof that the address was verified.
 
-    `subject` is the key of the code, from `parties.subject`.
+    `subject` is the key that the code is stored under, from `parties.subject`.
     """
     _forget_code(subject)
-    # The owner may need the next code at once, for a second device.
+    # The owner may need another code straight away for a second device.
     rate_limits.give_back(resend_limit(subject))
     add_proof(email, proof_digest, visitor)
     events.record(kinds.CodeVerified(email=email), visitor=visitor)
 
 
 def add_proof(email: str, proof_digest: str, visitor: Visitor) -> None:
-    """Store the proof that the visitor owns an address. For a short time, its connection may use it without a token."""
+    """Store proof that the visitor owns an email address.
+
+    For a short time, the visitor's connection can use the proof without a token.
+    """
     moment = now()
     insert_row(
         Proof,
@@ -300,7 +305,7 @@ def add_proof(email: str, proof_digest: str, visitor: Visitor) -> None:
 
 
 def end_operator_link(account_id: str) -> None:
-    """End the account's unused sign-in link, if an operator has made one."""
+    """Revoke the account's unused sign-in link, if an admin has created one."""
     OperatorLink.delete().where(OperatorLink.account == account_id).execute()
 
 
@@ -320,8 +325,8 @@ def enroll(
 ) -> Caller:
     """Create an account with its root folder and first session.
 
-    `proof` is the digest of the verification token. If it is "", the call must come from the connection on which the
-    address was verified. `site`: the settings of the configuration.
+    `proof` is the digest of the verification token. If it's "", the request must come from the connection that verified
+    the address. `site` is the site settings from the configuration.
 
     Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
@@ -342,7 +347,7 @@ def enroll(
 def create(
     email: str, full_name: str, quota_bytes: int, account_id: str = "", *, follows_disks: bool = False
 ) -> Account:
-    """Create an account with its root folder, and use up its invitation."""
+    """Create an account with its root folder, and consume its invitation."""
     invitations.discard(email)
     moment = now()
     account_id = account_id or new_id()
@@ -366,24 +371,25 @@ def create(
         created_at=moment,
         modified_at=moment,
     )
-    # A mailbox gets free storage only once, under whichever of its addresses. This records that it has had it.
+    # Record that this mailbox has had its free storage. A mailbox only gets it once, whichever of its addresses is
+    # used.
     if quota_bytes:
         mailboxes.record(email, account_id)
     return account
 
 
 def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEFAULTS) -> Caller:
-    """Open a session for an existing account. `proof` and `site` have the same meaning as in `enroll`.
+    """Open a session for an existing account. `proof` and `site` are the same as for `enroll`.
 
-    Raises: ProofMissing, AccountDisabled; without an account AccountUnknown, or NotInvited if none can be created.
+    Raises: ProofMissing, AccountDisabled. If there's no account: AccountUnknown, or NotInvited if one can't be created.
     """
-    # Locked, or a session could begin just after a change of the address has ended all sessions.
+    # Lock the row. Otherwise a session could start just after an email address change has signed out all sessions.
     account = locked(Account.select().where(Account.email == email)).first()
     is_paired = account is not None and pairing.use_token(account.account_id, proof)
     if not is_paired:
         use_proof(email, proof, session.visitor)
     if account is None:
-        # If the address could not enroll either, NotInvited says so instead of AccountUnknown.
+        # If this address can't enrol either, raise NotInvited instead of AccountUnknown.
         invitations.check_admitted(email, site)
         raise AccountUnknown(email=email)
     return open_session(account, session)
@@ -409,7 +415,7 @@ def find_caller(digest: str) -> Caller:
 
 
 def find_caller_again(caller: Caller) -> Caller:
-    """Check a session again during a long call. Raises: as `find_caller`."""
+    """Recheck a session during a long-running request. Raises: same as `find_caller`."""
     moment = now()
     row = _session_by_id(caller.session_id, moment)
     if row is None:
@@ -429,11 +435,10 @@ def _caller(row: _SessionRow, moment: int) -> Caller:
         created_at=row.created_at,
         session_id=row.session_id,
         session_expires_at=row.expires_at,
-        # The files of a closed account are deleted at this time.
         closes_at=row.closes_at,
-        # Callers use this as the time of the call, without asking the database again.
+        # Callers use this as the request time, which saves another database query.
         read_at=moment,
-        # A session of the command-line shell or the library counts as a device, so that mass changes are traced to it.
+        # A shell or library session counts as a device, so that mass changes can be traced to it.
         shell_id=row.session_id if is_shell(row.client) else "",
         is_import=row.client == IMPORT_CLIENT,
     )
@@ -451,19 +456,19 @@ def _callers(moment: int) -> Any:
 
 
 def check_enabled(disabled_at: int | None, reason: str) -> None:
-    """Check that an account is enabled, by its columns `disabled_at` and `disabled_reason`. Raises: AccountDisabled."""
+    """Check an account's `disabled_at` and `disabled_reason` columns. Raises: AccountDisabled."""
     if disabled_at is not None:
         raise AccountDisabled(why=f": {reason}" if reason else "")
 
 
 def sweep() -> None:
-    """Delete expired codes, proofs, challenges, sessions and revocations, and rate limits that delay no call."""
-    # This is 0 while the clock is in doubt, so that a wrong clock deletes no code and no session.
+    """Delete expired codes, proofs, challenges, sessions and revocations, and inactive rate limits."""
+    # The time is 0 while the clock is unconfirmed, so a wrong clock can't cause codes or sessions to be deleted.
     moment = confirmed_now()
     _sweep_codes(moment)
     _sweep_proofs(moment)
     _sweep_challenges(moment)
-    # The query skips the sessions that `account_admin.disable` has left as tombstones, whose `expires_at` is 0.
+    # The query skips the tombstone sessions left by `account_admin.disable`, whose `expires_at` is 0.
     for digest, account_id, email in _expired_sessions(moment):
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
@@ -472,7 +477,7 @@ def sweep() -> None:
 
 
 def open_session(account: Account, session: NewSession) -> Caller:
-    """Store a new session for an account whose owner has been authenticated, and return its caller.
+    """Store a new session for an account whose owner has been authenticated, and return the caller.
 
     Raises: AccountDisabled.
     """
@@ -483,7 +488,7 @@ def open_session(account: Account, session: NewSession) -> Caller:
 
 
 def store_session(account: Account, session: NewSession) -> Caller:
-    """Store a session, and return its caller. Raises: AccountDisabled, which rolls the transaction back."""
+    """Store a session and return the caller. Raises: AccountDisabled, which rolls back the transaction."""
     moment = now()
     insert_row(
         Session,
@@ -501,10 +506,10 @@ def store_session(account: Account, session: NewSession) -> Caller:
 
 
 def use_proof(email: str, proof: str, visitor: Visitor) -> None:
-    """Delete the proof that the caller controls the address, so that it is used only once.
+    """Consume the proof that the caller controls the email address, so that it can only be used once.
 
-    Clients of the original protocol have no verification token, and `proof` is "". For one minute, the connection on
-    which they verified the address is accepted instead.
+    Clients using the original protocol have no verification token, so `proof` is "". Instead, the connection on which
+    they verified the address is accepted for one minute.
 
     Raises: ProofMissing.
     """

@@ -1,6 +1,6 @@
-"""Give an account another e-mail address, together with everything that refers to the account by its address.
+"""Change an account's email address, and update everything that refers to the account by its address.
 
-Payments and events keep the address of their time.
+Payments and events keep the address that was in use at the time.
 """
 
 from __future__ import annotations
@@ -29,14 +29,16 @@ if TYPE_CHECKING:
 
 
 def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, visitor: Visitor) -> None:
-    """Move the caller's account, and end its other sessions. `proofs`: of the present address and of the new one.
+    """Change the caller's email address and sign out their other sessions.
 
-    Each proof is the digest of the token that a verified sign-in code gave. `configured` are the site's settings from
-    the configuration, which operators may have overridden. The account's passkeys end with the other sessions.
+    `proofs` contains the proofs for the current and new addresses. Each is the digest of the token issued for a
+    verified sign-in code. `configured` is the site settings from the configuration, which admins may have overridden.
+    The account's passkeys are revoked along with the other sessions.
+
     Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
     """
     use_proof(caller.email, proofs[0], visitor)
-    # The proof is checked first, so that only its owner learns whether the address has an account.
+    # Check the proof first, so that only the new address's owner can find out whether it has an account.
     use_proof(email, proofs[1], visitor)
     overcommit.lock_quotas()
     is_unmoved = (Account.account_id == caller.account_id) & (Account.email == caller.email)
@@ -46,7 +48,7 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
     check_enabled(account.disabled_at, account.disabled_reason)
     check_free(email)
     settings = site.current(configured)
-    # Without this check, one admitted address could bring in any number of others.
+    # Without this check, one allowed address could be used to bring in any number of others.
     if settings.join == DOMAIN or settings.blocks(email):
         invitations.check_admitted(email, configured)
     sessions.end_others(caller, visitor)
@@ -54,16 +56,17 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
 
 
 def check_free(email: str) -> None:
-    """Check that no account has this address. The caller must have called `lock_quotas`. Raises: EmailTaken."""
+    """Check that no account has this email address. Call `lock_quotas` first. Raises: EmailTaken."""
     if Account.select().where(Account.email == email).exists():
         raise EmailTaken(email=email)
 
 
 def move(account: Account, email: str, **cause: Any) -> None:
-    """Move a locked account to a free address, and tell both addresses. `cause`: for the event.
+    """Move a locked account to an unused email address and notify both addresses.
 
-    Each `follow` rewrites what refers to the account by its address. Waiting mails go to the new address only if their
-    kind says so. The revocation keeps a restore from giving the account back to the old address.
+    `cause` is passed on to the event. Each module that refers to the account by its address updates its own records.
+    Queued emails only go to the new address if their kind has `follows_account` set. The revocation stops a restore
+    from giving the account back to the old address.
     """
     before = account.email
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
@@ -84,7 +87,9 @@ def move(account: Account, email: str, **cause: Any) -> None:
 
 
 def _move_shares(account: Account, email: str) -> None:
-    """Let received shares follow the account. Of two shares of one entry, the one that allows more stays."""
+    """Move received shares to the new address.
+    If an entry is shared with both addresses, keep the share that allows more.
+    """
     Share.delete().where((Share.email == email) & (Share.account == account.account_id)).execute()
     for waiting in list(Share.select().where(Share.email == email)):
         if held := Share.get_or_none((Share.entry == waiting.entry_id) & (Share.email == account.email)):
@@ -93,6 +98,6 @@ def _move_shares(account: Account, email: str) -> None:
 
 
 def _worth(share: Share) -> tuple[bool, bool, float]:
-    """Return a sort key by which a working share beats any other, then a writable one, then a later end."""
+    """Return a sort key that prefers working shares, then writable ones, then those that expire later."""
     until_at = share.until_at or float("inf")
     return until_at > now() and not share.is_suspended, share.permission == "write", until_at

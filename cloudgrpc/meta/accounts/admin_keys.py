@@ -1,4 +1,4 @@
-"""Store the digests of operators' admin keys, and the console's sign-outs.
+"""Store admin key digests and admin console sign-outs.
 
 A key's name is never reused, because events refer to it.
 """
@@ -31,8 +31,8 @@ MINUTE_US = 60_000_000
 class KeyLookup:
     """The result of looking up an admin key.
 
-    `wait_us` is the time until the next attempt is allowed, or 0 if it is allowed now. `operator` is None if there is
-    no such key. `is_stale` says that the recorded time of the last use is out of date.
+    `wait_us` is the time until the next attempt is allowed, or 0 if it's allowed now. `operator` is None if there's no
+    such key. `is_stale` is whether the key's recorded last-used time is out of date.
     """
 
     wait_us: int
@@ -41,7 +41,7 @@ class KeyLookup:
 
 
 def look(digest: str, rules: Sequence[RateLimit]) -> KeyLookup:
-    """Find the operator whose key has this digest, and how long the caller must wait under the rate limits."""
+    """Look up the admin whose key has this digest, and how long the rate limits make the caller wait."""
     wait_us = rate_limits.wait(rules)
     row = _live(digest)
     if row is None:
@@ -56,15 +56,15 @@ def is_live(name: str) -> bool:
 
 
 def end_session(session_id: str) -> None:
-    """Record a sign-out from the console, and forget those whose cookies have expired."""
-    # A sign-out is kept for twice the length of a session, because the gateways' clocks may differ.
+    """Record an admin console sign-out, and delete old sign-outs whose cookies have expired."""
+    # Sign-outs are kept for twice the session length, because the gateways' clocks may differ.
     is_old = ConsoleSignOut.ended_at < confirmed_now() - 2 * CONSOLE_SESSION_S * 1_000_000
     ConsoleSignOut.delete().where(is_old).execute()
     ConsoleSignOut.insert(session_id=session_id, ended_at=now()).on_conflict_ignore().execute()
 
 
 def check_session(session_id: str) -> None:
-    """Check that nobody has signed out of this session of the console. Raises: AdminKeyWrong."""
+    """Check that this admin console session hasn't been signed out. Raises: AdminKeyWrong."""
     if ConsoleSignOut.select().where(ConsoleSignOut.session_id == session_id).exists():
         raise AdminKeyWrong
 
@@ -75,7 +75,7 @@ def note_use(name: str) -> None:
 
 
 def add(name: str, role: Role, digest: str, operator: str) -> None:
-    """Store a new key. `operator` is the name of the key with which it was created. Raises: AdminKeyTaken."""
+    """Store a new key. `operator` is the name of the key used to create it. Raises: AdminKeyTaken."""
     if AdminKey.get_or_none(AdminKey.name == name) is not None:
         raise AdminKeyTaken(name=name)
     AdminKey.insert(name=name, role=role, digest=digest, created_at=now(), created_by=operator).execute()
@@ -95,7 +95,7 @@ def revoke(name: str, operator: str) -> bool:
 
 
 def everything() -> list[AdminKey]:
-    """Return all keys in the natural order of their names, including revoked ones."""
+    """Return all keys, including revoked ones, in natural sort order by name."""
     return sorted(AdminKey.select(), key=lambda key: sort_key(key.name))
 
 

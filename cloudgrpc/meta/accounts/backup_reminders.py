@@ -1,7 +1,7 @@
-"""Remind the owners of Android phones each month to run the page's backup, which finds the photos that are missing.
+"""Remind Android phone owners every month to run the web app's backup, which finds any missing photos.
 
-Nextcloud's Android app can permanently skip a photo that is taken while it cannot reach the server. With an address on
-a home network that is the daily case, and the gateway never hears of such a photo.
+Nextcloud's Android app can permanently skip a photo taken while it can't reach the server. If the server's address is
+on a home network, this happens every day, and the gateway never finds out about those photos.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ INTERVAL_US = 30 * DAY_US
 
 
 def remind() -> None:
-    """Add the reminders that are due. A phone that never sent a photo, or is no longer used, causes none."""
+    """Queue the reminders that are due. Skip phones that have never sent a photo or are no longer in use."""
     moment = now()
     since_at = fn.COALESCE(AccessKey.reminded_at, AccessKey.created_at)
     is_due = (since_at < confirmed_now() - INTERVAL_US) & (AccessKey.last_used_at > since_at)
-    # Only a wrong clock can have written such a moment.
+    # Only a wrong clock could have written a timestamp this far in the future.
     lies_ahead = AccessKey.reminded_at > moment + INTERVAL_US
     is_active = Account.closes_at.is_null() & Account.disabled_at.is_null()
     keys = AccessKey.select(AccessKey, Account).join(Account)

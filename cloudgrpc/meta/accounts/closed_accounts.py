@@ -35,12 +35,13 @@ if TYPE_CHECKING:
 
 
 def close(caller: Caller, proof: str, grace_us: int, visitor: Visitor) -> int:
-    """Close the account, end its other sessions, and return when its files will be deleted.
+    """Close the account, sign out its other sessions, and return when its files will be deleted.
 
-    Closing an account that is already closed changes nothing.
+    Closing an account that's already closed has no effect.
 
-    `proof` is the digest of the token from a fresh sign-in code, so a session alone cannot close the account. The owner
-    can reopen it for `grace_us`.
+    `proof` is the digest of the token from a fresh sign-in code, so a session alone isn't enough to close the account.
+    The owner has `grace_us` to reopen it.
+
     Raises: ProofMissing.
     """
     use_proof(caller.email, proof, visitor)
@@ -81,10 +82,10 @@ def remove(account_id: str) -> bool:
 
 
 def erase(account: Account, **cause: Any) -> None:
-    """Remove a locked account. `cause`: for the event.
+    """Remove a locked account. `cause` is passed on to the event.
 
-    Nobody can reach its contents afterwards, and its address can enroll again. Its rows are deleted later, in small
-    steps.
+    Afterwards no one can access the account's contents, and its email address can enrol again. Its rows are deleted
+    later, in small batches.
     """
     account_id = account.account_id
     erase_contents(account_id, account.root_id)
@@ -93,13 +94,13 @@ def erase(account: Account, **cause: Any) -> None:
     for table in (Mailbox, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
         table.delete().where(table.account == account_id).execute()
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
-    # The reversals come first, because they are found by the payers of the transactions.
+    # Do the reversals first, because they're looked up by the transactions' payers.
     reversals.forget_payers(account_id)
     transactions.forget_payers(account_id)
     revocations.note(Kind.ACCOUNT, account_id)
     quota.clear(account_id)
     contacts.forget(account.email)
-    # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
+    # Clearing the key makes all of the account's encrypted content unreadable, wherever copies of it remain.
     Account.update(
         email=f"removed {account_id}",
         closes_at=account.closes_at or now(),
@@ -142,7 +143,7 @@ def forget(limit: int) -> bool:
 # These tables may have too many rows of one account for its deletion to cascade to them.
 _LARGE_TABLES: tuple[Any, ...] = (FormerState, Original, Favourite, Upload, DavLock, Album)
 
-# This is false for a removed account whose rows are still being deleted.
+# False for a removed account whose rows are still being deleted.
 _HAS_ROOT_FOLDER = Account.root_id != ""
 
 

@@ -1,9 +1,9 @@
-"""Tell an account's owner when the backup of a phone or computer is in danger, because sync apps fail silently.
+"""Warn an account's owner when a phone or computer backup is at risk, because sync apps fail silently.
 
-The gateway records the last photo that each device has stored, and each file that it had to refuse. From these it
-derives three warnings: a file was refused, the drive is nearly full, and a phone has stopped sending photos.
+The gateway records the last photo each device stored, and each file it had to reject. It derives three warnings from
+these: a file was rejected, the drive is nearly full, and a phone has stopped sending photos.
 
-The warnings are edge-triggered. Each is sent when its condition begins, and not again while that condition lasts.
+The warnings are edge-triggered: each is sent when its condition starts, and isn't repeated while the condition lasts.
 """
 
 from __future__ import annotations
@@ -36,20 +36,21 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person
 
-# A client chooses the names and sizes of refused files, so all that is stored about them has a bound.
-# MAX_MISSING is the number of such files for one account.
+# Clients control the names and sizes of rejected files, so everything stored about them is capped. `MAX_MISSING` is the
+# maximum number of these files per account.
 MAX_MISSING = 2000
 MAX_NAME_LETTERS = 255
 MAX_FILE_BYTES = 1 << 40
 
-# A phone is silent if it has sent no photo for this long. One that had stored fewer photos was not backing up at all.
+# A phone counts as silent if it hasn't sent a photo for this long. A phone with fewer than `MIN_BACKED_UP_PHOTOS`
+# photos wasn't backing up in the first place.
 SILENT_US = 14 * DAY_US
 MIN_BACKED_UP_PHOTOS = 10
 
-# If a device stays in use for this long without trying a refused file again, it no longer has that file.
+# If a device stays in use for this long without retrying a rejected file, assume it no longer has the file.
 GIVEN_UP_US = 30 * DAY_US
 
-# Only these errors make a file missing. After any other error, the device's next attempt may succeed by itself.
+# Only these errors mark a file as missing. After any other error, the device's next attempt may succeed without help.
 _STORAGE_REFUSALS = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
 REFUSALS = (
     *_STORAGE_REFUSALS,
@@ -63,7 +64,7 @@ REFUSALS = (
 
 @dataclass(frozen=True)
 class Backup:
-    """The state of one device's backup. Its missing files are sorted by their last refusal, the newest first."""
+    """The state of one device's backup. Missing files are sorted by their last rejection, newest first."""
 
     last_photo: str
     last_photo_at: int | None
@@ -72,7 +73,7 @@ class Backup:
 
 @dataclass(frozen=True)
 class Missing:
-    """A file that the gateway has refused to take from a device, and that has not arrived since."""
+    """A file from a device that the gateway rejected, and that hasn't been uploaded since."""
 
     key_id: str
     name: str
@@ -86,9 +87,9 @@ class StoredFile:
     """A file whose upload is being committed.
 
     Attributes:
-        account_id: The sender's account, which need not own the drive.
-        device_key_id: The access key of the device that sent the file, or "" if no device sent it.
-        was_missing: One of the sender's devices was refused a file of this name earlier.
+        account_id: The uploader's account, which doesn't necessarily own the drive.
+        device_key_id: The access key of the device that sent the file, or "" if it didn't come from a device.
+        was_missing: Whether a file with this name from one of the uploader's devices was rejected earlier.
     """
 
     account_id: str
@@ -100,7 +101,7 @@ class StoredFile:
 
 
 def backups(account_id: str) -> dict[str, Backup]:
-    """Return the state of the account's devices, by the IDs of their keys."""
+    """Return the backup state of each of the account's devices, keyed by access key ID."""
     missing = _missing(account_id)
     keys = AccessKey.select().where(AccessKey.account == account_id, AccessKey.is_for_device)
     found = {}
@@ -111,9 +112,9 @@ def backups(account_id: str) -> dict[str, Backup]:
 
 
 def note_stored(files: Sequence[StoredFile], moment: int) -> None:
-    """Record that these files are no longer missing, and which photo each device has stored last.
+    """Record that these files are no longer missing, and update each device's last photo.
 
-    Every commit of an upload calls this. It runs no SQL unless a file was missing or is a device's photo.
+    Every upload commit calls this. It doesn't run any SQL unless a file was missing or is a photo from a device.
     """
     photos = defaultdict[str, list[str]](list)
     for file in files:
@@ -126,9 +127,9 @@ def note_stored(files: Sequence[StoredFile], moment: int) -> None:
 
 
 def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
-    """Record that a device's file was refused, and tell the owner.
+    """Record that a device's file was rejected, and notify the owner.
 
-    The owner is not told again while this device has a file that is missing for the same reason, at the same quota.
+    The owner isn't notified again while this device has a file missing for the same reason and the quota is unchanged.
     """
     tree.lock([person.account_id])
     key = AccessKey.get_or_none(AccessKey.key_id == tree.key_id_of(person))
@@ -138,11 +139,11 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
     device_files = MissingFile.select().where(MissingFile.key == key.key_id)
     earlier_refusal = device_files.where(MissingFile.name == name).first()
 
-    # An error that names an owner comes from a shared folder. Buying storage would not help this person there.
+    # An error that names an owner comes from a shared folder, where buying storage wouldn't help this user.
     notice: kinds.Notice
     if isinstance(error, _STORAGE_REFUSALS) and not error.owner:
         size_bytes = min(MAX_FILE_BYTES, _min_size_bytes(error))
-        # The shortage already includes the size that an earlier refusal of this file has recorded.
+        # The shortage already includes the size recorded by any earlier rejection of this file.
         recorded_bytes = earlier_refusal.size_bytes if earlier_refusal else 0
         notice = _shortage_notice(person.account_id, size_bytes - recorded_bytes, device=key.name, name=name)
         quota_bytes = notice.quota_bytes
@@ -153,13 +154,13 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
     was_reported = device_files.where(MissingFile.kind == notice.code, MissingFile.quota_bytes == quota_bytes).exists()
 
     account_files = MissingFile.select().where(MissingFile.account == person.account_id)
-    # A file has one row, so the new refusal replaces the earlier one.
+    # Each file has a single row, so the new rejection replaces the earlier one.
     if earlier_refusal:
         earlier_refusal.delete_instance()
     elif account_files.count() >= MAX_MISSING:
         if was_reported:
             return
-        # A new reason needs its row, or it would be reported at each refusal. So it replaces the oldest row.
+        # A new reason needs a row, or it would be reported on every rejection, so evict the oldest row.
         account_files.order_by(MissingFile.refused_at).get().delete_instance()
     MissingFile.create(
         account=person.account_id,
@@ -175,12 +176,12 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
         return
     notices.add(person.email, notice)
     if quota_bytes is not None:
-        # The owner now knows that the drive is full, so `check` must not warn that it is nearly full.
+        # The owner now knows that the drive is full, so `check` must not warn them that it's nearly full.
         Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == person.account_id).execute()
 
 
 def to_check() -> list[str]:
-    """Return the IDs of the accounts for which `check` may have something to do. This reads all accounts and keys."""
+    """Return the IDs of the accounts that `check` may have work for. This scans all accounts and keys."""
     found = rows(_active_accounts().where(_is_newly_full() | _has_recovered()))
     found += rows(AccessKey.select(AccessKey.account).where(_is_silent()))
     found += rows(MissingFile.select(MissingFile.account).where(_is_given_up()).distinct())
@@ -188,7 +189,7 @@ def to_check() -> list[str]:
 
 
 def check(account_id: str) -> None:
-    """Warn an owner of a nearly full drive and of silent phones, and forget the files that devices have given up."""
+    """Warn an owner about a nearly full drive and silent phones, and forget files that devices gave up on."""
     tree.lock([account_id])
     account = Account.get_or_none(Account.account_id == account_id)
     if account is None:
@@ -199,22 +200,23 @@ def check(account_id: str) -> None:
 
 
 def _forget_missing(file: StoredFile) -> None:
-    """Take a file that has arrived off the list of missing files.
+    """Remove a newly uploaded file from the list of missing files.
 
-    Its name alone proves nothing, because all phones count from IMG_0001. So a device's upload counts only for that
-    device, and an upload from the page or a shell only for a missing file of the same size.
+    The name alone isn't enough, because every phone starts counting at IMG_0001. So an upload from a device only
+    matches that device's missing files, and one from the web app or the shell only matches a missing file of the same
+    size.
     """
     if file.device_key_id:
         is_same_file = MissingFile.key == file.device_key_id
     else:
-        # The size 0 stands for an unknown size.
+        # A size of 0 means the size is unknown.
         is_same_file = (MissingFile.size_bytes == file.size_bytes) & (MissingFile.size_bytes > 0)
     has_its_name = (MissingFile.account == file.account_id) & (MissingFile.name == file.name)
     MissingFile.delete().where(has_its_name, is_same_file).execute()
 
 
 def _check_storage(account: Account) -> None:
-    """Warn once when the drive has become nearly full. Allow the next warning when it has free storage again."""
+    """Warn once when the drive becomes nearly full, and re-arm the warning when it has free space again."""
     is_this_account = Account.account_id == account.account_id
     if _active_accounts().where(is_this_account, _is_newly_full()).exists():
         notices.add(account.email, _shortage_notice(account.account_id))
@@ -224,20 +226,21 @@ def _check_storage(account: Account) -> None:
 
 
 def _check_phones(account: Account) -> None:
-    """Warn once of each phone that has stopped sending photos."""
+    """Warn once about each phone that has stopped sending photos."""
     is_active = account.closes_at is None and account.disabled_at is None
     silent_keys = list(AccessKey.select().where(AccessKey.account == account.account_id, _is_silent()))
     for key in silent_keys:
-        # With this count reset, the device can become silent again only after it has resumed its backup.
+        # Reset the count, so that the device can only be reported as silent again after it has resumed backing up.
         AccessKey.update(photo_count=0).where(AccessKey.key_id == key.key_id).execute()
         if is_active and phone_of(key.client):
             notices.add(account.email, kinds.PhoneSilent(device=key.name, last_at=key.last_photo_at or 0))
 
 
 def _shortage_notice(account_id: str, waiting_bytes: int = 0, *, device: str = "", name: str = "") -> kinds.NearlyFull:
-    """Return the notice of a full drive. It proposes to free the trash and versions if that suffices, or else to buy.
+    """Build the notification for a full drive.
 
-    `device` and `name` say which file was refused, if one was. `waiting_bytes` is as for `quota.shortage`.
+    It suggests freeing the trash and previous versions if that would be enough, or otherwise buying storage. `device`
+    and `name` identify the rejected file, if any. `waiting_bytes` is passed on to `quota.shortage`.
     """
     shortage = quota.shortage(account_id, waiting_bytes)
     facts: dict[str, Any] = {
@@ -254,12 +257,12 @@ def _shortage_notice(account_id: str, waiting_bytes: int = 0, *, device: str = "
 
 
 def _min_size_bytes(error: errors.CloudError) -> int:
-    """Return a lower bound for the size of a refused file, from the facts of its error."""
+    """Return a lower bound for a rejected file's size, based on the details in its error."""
     if not isinstance(error, errors.QuotaExceeded):
         return 0
     if isinstance(error.needed, Size):
         return error.needed.size_bytes
-    # The upload announced no size. It was larger than the free storage.
+    # The upload didn't declare its size, so all we know is that it was larger than the free space.
     return int(error.left.facts["size_bytes"]) + 1
 
 
@@ -270,12 +273,12 @@ def _active_accounts() -> Any:
 
 
 def _kept_bytes() -> Any:
-    """Return the SQL for the storage that uploads cannot take. With `auto_free`, that is only the live files."""
+    """Return the SQL for the used space that uploads can't reclaim. With `auto_free`, that's just live files."""
     return Case(None, [(Account.auto_free, Entry.total_bytes)], Account.used_bytes)
 
 
 def _is_newly_full() -> Any:
-    """Return the SQL condition that a drive is nearly full, and that its owner was not warned at the present quota."""
+    """Return the SQL condition for a nearly full drive whose owner hasn't been warned at the current quota."""
     margin_bytes = Account.quota_bytes / FULL_PART
     is_nearly_full = (_kept_bytes() > 0) & (_kept_bytes() >= Account.quota_bytes - margin_bytes)
     is_unwarned = Account.warned_quota_bytes.is_null() | (Account.warned_quota_bytes != Account.quota_bytes)
@@ -283,9 +286,10 @@ def _is_newly_full() -> Any:
 
 
 def _has_recovered() -> Any:
-    """Return the SQL condition that a drive whose owner was warned has enough free storage again.
+    """Return the SQL condition for a drive whose owner was warned and that has enough free space again.
 
-    This is hysteresis: it takes twice the margin of the warning, or a drive at the threshold would cause daily mails.
+    For hysteresis, this requires twice the warning's margin. Otherwise a drive at the threshold would trigger an email
+    every day.
     """
     margin_bytes = Account.quota_bytes / FULL_PART
     was_warned = Account.warned_quota_bytes.is_null(False)
@@ -293,9 +297,9 @@ def _has_recovered() -> Any:
 
 
 def _is_silent() -> Any:
-    """Return the SQL condition that the device of an access key used to back photos up, and has stopped.
+    """Return the SQL condition for an access key whose device used to back up photos but has stopped.
 
-    A device whose files are being refused is not silent. Its owner has been told of the refusals.
+    A device whose files are being rejected doesn't count as silent, as its owner has been notified of the rejections.
     """
     since_at = uptime.before(confirmed_now(), SILENT_US)
     refusals = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
@@ -304,7 +308,7 @@ def _is_silent() -> Any:
 
 
 def _is_given_up() -> Any:
-    """Return the SQL condition that a device has been in use long after its last attempt to send a missing file."""
+    """Return the SQL condition for a missing file that its device, though in use, has long stopped retrying."""
     last_used_at = AccessKey.select(AccessKey.last_used_at).where(AccessKey.key_id == MissingFile.key)
     return MissingFile.refused_at + GIVEN_UP_US < last_used_at
 

@@ -1,4 +1,4 @@
-"""Find the drive's time zone, which counts for customers whose own is not known."""
+"""Look up the server's time zone, which is used for customers whose own time zone is unknown."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 
 
 def current(config: Config) -> tzinfo:
-    """Return the zone that the site's settings name, or else the fixed offset of `[web] utc_offset_h`."""
+    """Return the time zone from the site settings, falling back to the fixed `[web] utc_offset_h` offset."""
     return locales.zone(site.current(configured(config)).time_zone, config.web.zone)
 
 
 def note(config: Config) -> None:
-    """Store the zone's present offset from UTC, for the dating of photos and for archives, which have no settings."""
+    """Store the time zone's current UTC offset for photo dating and archives, which can't see the settings."""
     local_now = datetime.fromtimestamp(now() // 1_000_000, current(config))
     offset = local_now.utcoffset()
     offset_s = round(offset.total_seconds()) if offset else 0
@@ -30,5 +30,5 @@ def note(config: Config) -> None:
 
 
 def noted_offset_s() -> int:
-    """Return the offset that `note` stored when a gateway last started or the site last changed."""
+    """Return the offset that `note` stored when a gateway last started or the site settings last changed."""
     return int(Cluster.select(Cluster.utc_offset_s).scalar())

@@ -1,4 +1,4 @@
-"""Read everything that is stored about a person, as rows for an export."""
+"""Read everything stored about a user as rows for a data export."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ from cloudgrpc.meta.transfers.models import Original
 
 Row = dict[str, Any]
 
-# A page begins after this position, which is None for the first page.
+# A pagination cursor: the position that a page starts after, or None for the first page.
 After = Any
 
-# A page is its rows and the `After` of the next page, which is None after the last one.
+# A page's rows and the `After` cursor for the next page, which is None if there are no more pages.
 Page = tuple[list[Row], After]
 
 Section = Callable[[Person, After, int], Page]
 
 
 def person(account_id: str) -> Row:
-    """Return the account, its accepted terms, its sessions, its passkeys and its access keys."""
+    """Return the account with its accepted terms, sessions, passkeys and access keys."""
     account = Account.get_by_id(account_id)
     sessions = Session.select().where(Session.account == account_id).order_by(Session.created_at)
     return {
@@ -99,9 +99,10 @@ def person(account_id: str) -> Row:
 
 
 def entries(person: Person, after: After, limit: int) -> Page:
-    """Return all folders and files in the order of their IDs, including those in the trash.
+    """Return all folders and files ordered by ID, including those in the trash.
 
-    An entry without a parent is the root folder, or was moved to the trash itself. Only the latter has `trashed_at`.
+    An entry with no parent is either the root folder or was itself moved to the trash. Only the latter has
+    `trashed_at`.
     """
     query = Entry.select().where((Entry.account == person.account_id) & (Entry.entry_id > (after or "")))
     found = list(query.order_by(Entry.entry_id).limit(limit))
@@ -130,14 +131,14 @@ def entries(person: Person, after: After, limit: int) -> Page:
 
 
 def versions(person: Person, after: After, limit: int) -> Page:
-    """Return the versions of all files, in the order of file IDs and version numbers."""
+    """Return the versions of all files, ordered by file ID and version number."""
     query = Version.select(Version, Entry).join(Entry).where(Entry.account == person.account_id)
     if after:
         file_id, number = after
-        # The first condition is redundant, but only with it can the database use an index.
+        # The first condition is redundant, but the database can't use an index without it.
         query = query.where((Entry.entry_id >= file_id) & ((Entry.entry_id > file_id) | (Version.number > number)))
     found = list(query.order_by(Entry.entry_id, Version.number).limit(limit))
-    # The rows of permanently deleted files stay for a while, and are left out by their ancestry.
+    # Rows for permanently deleted files remain for a while, so filter them out by their ancestry.
     ancestry = Ancestry()
     ancestry.learn({version.entry_id for version in found})
     owners_key = sealing.wrapped_of(person.account_id)
@@ -149,7 +150,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "number": version.number,
             "size_bytes": version.size_bytes,
             "mime_type": version.mime_type,
-            # This is "" if the digest is only a client's claim on which this person must not rely.
+            # The checksum is "" if it's only a client's claim that this user shouldn't rely on.
             "checksum": trusted_digest(version, owners_key, person),
             "created_at": rfc3339(version.created_at),
             "made_by": authors.visible_address(version.made_by, person),
@@ -171,16 +172,16 @@ def _photos_among(version_ids: list[str]) -> list[Media]:
 
 
 def _date_of(photo: Media | None) -> Row:
-    """Return when a photo was taken, by the local clock, and whether its owner has corrected that."""
+    """Return when a photo was taken, in local time, and whether its owner corrected the date."""
     if photo is None:
         return {}
     return {"taken_at": dates.text(photo.taken_at), "is_date_corrected": photo.dated_by == "owner"}
 
 
 def originals(person: Person, after: After, limit: int) -> Page:
-    """Return what is remembered of backed-up photos, also of deleted ones.
+    """Return the records kept about backed-up photos, including deleted ones.
 
-    An original's `mark` is a keyed digest by which a device recognises its file. Here it only orders the pages.
+    An original's `mark` is a keyed digest that a device uses to recognise its file. Here it's only used for pagination.
     """
     query = Original.select().where(Original.account == person.account_id, Original.mark > (after or ""))
     found = list(query.order_by(Original.mark).limit(limit))
@@ -191,8 +192,8 @@ def originals(person: Person, after: After, limit: int) -> Page:
 
 
 def shares(person: Person, after: After, limit: int) -> Page:
-    """Return the shares that the person gave to others, the newest first."""
-    # The empty entry ID selects the shares of all entries.
+    """Return what the user has shared with others, newest first."""
+    # An empty entry ID selects the shares of all entries.
     found, last = sharing.mine(person, "", after, limit)
     return [
         {
@@ -209,7 +210,7 @@ def shares(person: Person, after: After, limit: int) -> Page:
 
 
 def shared_with_me(person: Person, after: After, limit: int) -> Page:
-    """Return the shares that the person got from others, the newest first."""
+    """Return what others have shared with the user, newest first."""
     found, last = sharing.with_me(person, after, limit)
     return [
         {
@@ -226,13 +227,13 @@ def shared_with_me(person: Person, after: After, limit: int) -> Page:
 
 
 def favourite_entries(person: Person, after: After, limit: int) -> Page:
-    """Return the person's favourites that they can reach, in the order of their IDs."""
+    """Return the favourites that the user can access, ordered by ID."""
     found, last = favourites.reachable(person, after or "", limit)
     return [{"entry_id": one.entry_id, "path": one.seen_path} for one in found], last or None
 
 
 def captions(person: Person, after: After, limit: int) -> Page:
-    """Return the captions of the person's photos and the names of the people in them, in the order of file IDs."""
+    """Return the captions of the user's photos and the names of the people in them, ordered by file ID."""
     is_next = (StoredCaption.account_id == person.account_id) & (StoredCaption.entry > (after or ""))
     found = list(StoredCaption.select().where(is_next).order_by(StoredCaption.entry).limit(limit))
     ancestry = Ancestry()
@@ -246,7 +247,7 @@ def captions(person: Person, after: After, limit: int) -> Page:
 
 
 def own_albums(person: Person, after: After, _limit: int) -> Page:
-    """Return the person's next album or selection, with the IDs of its members. One may have thousands."""
+    """Return the user's next album or selection with its member IDs, of which there may be thousands."""
     is_next = (Album.account == person.account_id) & (Album.album_id > (after or ""))
     album = Album.select().where(is_next).order_by(Album.album_id).first()
     if album is None:
@@ -264,7 +265,7 @@ def own_albums(person: Person, after: After, _limit: int) -> Page:
 
 
 def public_links(person: Person, after: After, limit: int) -> Page:
-    """Return the person's public links, the newest first, without the addresses that would open their files."""
+    """Return the user's public links, newest first, without the URLs that would give access to the files."""
     found, last = links.mine(person, "", after, limit)
     return [
         {
@@ -294,7 +295,7 @@ def public_links(person: Person, after: After, limit: int) -> Page:
 
 
 def payments(person: Person, after: After, limit: int) -> Page:
-    """Return the person's payments, newest first."""
+    """Return the user's payments, newest first."""
     found, last = payment_lists.page(payment_lists.Filter(account_id=person.account_id), after, limit)
     return [
         {
@@ -329,7 +330,7 @@ def payments(person: Person, after: After, limit: int) -> Page:
 
 
 def events(person: Person, after: After, limit: int) -> Page:
-    """Return the events that the person may see, newest first."""
+    """Return the events that the user is allowed to see, newest first."""
     found, last = history.happenings(person, after or history.NEWEST, limit)
     return [
         {

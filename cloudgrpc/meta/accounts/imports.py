@@ -1,4 +1,4 @@
-"""Store the session of an import, which counts as no sign-in of the account's owner."""
+"""Store the session for an import, which doesn't count as a sign-in by the account's owner."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Store invitations, and check whether an address may get an account."""
+"""Store invitations, and check whether an email address is allowed to create an account."""
 
 from __future__ import annotations
 
@@ -22,16 +22,22 @@ if TYPE_CHECKING:
 
 
 def check_admitted(email: str, configured: SiteSettings) -> None:
-    """Check that an address may get an account. The caller must have proven that it is theirs. Raises: NotInvited."""
+    """Check that an email address is allowed to create an account.
+
+    The caller must already have proved that they own the address.
+
+    Raises: NotInvited.
+    """
     if not site.current(configured).admits(email, is_invited=_is_invited(email)):
         raise NotInvited(email=email)
 
 
 def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, notify: bool) -> list[str]:
-    """Invite those addresses that have no account, and return them.
+    """Invite the email addresses that don't have an account yet, and return them.
 
-    An address that is already invited keeps its invitation. With `notify`, each address gets a mail, which replaces an
-    unsent earlier one. `configured` are the site's settings before the operators' overrides.
+    An address that's already invited keeps its invitation. If `notify` is set, each address gets an email, which
+    replaces any earlier one that hasn't been sent. `configured` is the site settings before the admins' overrides.
+
     Raises: JoiningClosed.
     """
     overcommit.lock_quotas()
@@ -54,7 +60,7 @@ def page(after: str, limit: int) -> list[Invitation]:
 
 
 def revoke(email: str, operator: str) -> None:
-    """Withdraw an invitation. Raises: Missing."""
+    """Revoke an invitation. Raises: Missing."""
     overcommit.lock_quotas()
     if not discard(email):
         raise Missing(what=f"An invitation for {email}")
@@ -63,7 +69,7 @@ def revoke(email: str, operator: str) -> None:
 
 
 def discard(email: str) -> bool:
-    """Delete an invitation with its unsent mail. Return False if there was none."""
+    """Delete an invitation and its unsent email. Return False if there was no invitation."""
     _cancel_mail(email)
     return bool(Invitation.delete().where(Invitation.email == email).execute())
 

@@ -1,4 +1,7 @@
-"""Find out who calls with an access key. Each call asks the database, so an ended key stops at once everywhere."""
+"""Authenticate callers by access key.
+
+Every request queries the database, so a revoked key stops working everywhere immediately.
+"""
 
 from __future__ import annotations
 
@@ -43,32 +46,32 @@ def find(digest: str) -> Caller:
 
 
 def find_by_id(key_id: str) -> Caller:
-    """Check a key again during a long call. Raises: as `find`."""
+    """Recheck a key during a long-running request. Raises: same as `find`."""
     return _holder(_by_id(key_id))
 
 
 def touch(digest: str, visitor: Visitor) -> None:
-    """Record that the key was used now. At a device's first use, its key stops expiring and its owner is told."""
+    """Record a use of the key. On a device's first use, clear the key's expiry and notify the owner."""
     use: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: visitor.host, AccessKey.client: visitor.client}
     is_it = AccessKey.digest == digest
-    # A device's key has an end only until its first use.
+    # A device key only has an expiry until its first use.
     is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
     if AccessKey.update(use).where(is_it, ~is_new).execute():
         return
     if key := _by_digest(digest):
-        # The account is locked before the key's row, in the same order as when a key is ended.
+        # Lock the account before the key's row, in the same order as when a key is revoked.
         tree.lock([key.account_id])
         if AccessKey.update(use | {AccessKey.until_at: None}).where(is_it, is_new).execute():
             notices.add(key.email, DeviceAdded(device=key.name, added_at=now()))
 
 
 def _holder(row: _KeyRow | None) -> Caller:
-    """Check that a key and its account may be used now, and return the key's owner as the caller.
+    """Check that a key and its account are currently usable, and return the key's owner as the caller.
 
-    A key for one folder makes that folder the caller's root. Raises: as `find`.
+    If the key is restricted to a folder, that folder becomes the caller's root. Raises: same as `find`.
     """
     if row is None:
-        # The key may come back with the backup, but an app signs out when it hears that its key is wrong.
+        # Restoring the backup may bring the key back, but an app would sign out if we told it that its key is wrong.
         if restore_mode.awaits_backup():
             raise DatabaseUnavailable(reason="it's waiting for a backup to be restored")
         raise AccessKeyWrong
@@ -89,7 +92,7 @@ def _holder(row: _KeyRow | None) -> Caller:
         session_id="",
         session_expires_at=row.until_at,
         closes_at=None,
-        # Callers use this as the time of the call, without asking the database again.
+        # Callers use this as the request time, which saves another database query.
         read_at=moment,
         key=KeyScope(
             row.key_id,

@@ -1,4 +1,4 @@
-"""Build the `Locale` of an account from the language and the time zone that its browser last reported."""
+"""Build an account's `Locale` from the language and time zone that its browser last reported."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ if TYPE_CHECKING:
 
 
 def of(account: Account | None, default_zone: tzinfo) -> Locale:
-    """Return the locale of an account. A reader without an account has an unknown language and the default zone."""
+    """Return an account's locale. Without an account, the language is unknown and the default zone is used."""
     if account is None:
         return Locale(language="", zone=default_zone)
     return Locale(account.language, zone(account.time_zone, default_zone))
 
 
 def is_zone(name: str) -> bool:
-    """Return whether this machine knows a zone with a name such as "Africa/Nairobi"."""
+    """Return whether this machine knows the named time zone, such as "Africa/Nairobi"."""
     return zone(name, default=UTC) is not UTC
 
 
 def zone(name: str, default: tzinfo) -> tzinfo:
-    """Return the zone with a name such as "Africa/Douala", or the default if this machine does not know the name."""
+    """Return the named time zone, such as "Africa/Douala", or `default` if this machine doesn't know it."""
     if not name:
         return default
     try:

@@ -1,6 +1,6 @@
-"""Count the mails of the last 24 hours, and apply the decisions of `core.accounts.mail_order` to new ones.
+"""Count the emails sent in the last 24 hours, and apply the decisions from `core.accounts.mail_order` to new ones.
 
-Each mail has a row (a sliding window log), because a token bucket would let twice the budget pass on the first day.
+Each email has its own row (a sliding window log), because a token bucket would allow twice the budget on the first day.
 """
 
 from __future__ import annotations
@@ -34,10 +34,10 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import Visitor
 
-# The operator is warned once this much of a limit on newcomers is used.
+# The percentage of a limit on newcomers at which the admin is warned.
 NEAR_PERCENT = 75
 
-# The warning for each rank whose codes have stopped, the gravest first.
+# The warning to show when each rank's codes are cut off, most severe first.
 _WARNING_WHEN_CLOSED = {
     Rank.OWN_DEVICE: warnings.MailBudgetEmpty,
     Rank.PAYING: warnings.MailBudgetReserve,
@@ -47,7 +47,7 @@ _WARNING_WHEN_CLOSED = {
 
 
 class Grant(Enum):
-    """What the budget allows for a code. `mail_order.Route` explains the last two."""
+    """The budget's decision on a code request. See `mail_order.Route` for RESERVE and NO_MAIL."""
 
     MAIL = "mail"
     RESERVE = "reserve"
@@ -56,7 +56,7 @@ class Grant(Enum):
 
 @dataclass(frozen=True)
 class _CallerLimits:
-    """The rate limits that keep one caller from using up the budget."""
+    """The rate limits that stop a single caller from using up the budget."""
 
     unused: parties.UnusedMails
     first_mails: list[RateLimit]
@@ -69,7 +69,7 @@ class _CallerLimits:
         return rate_limits.wait([*self.unused.from_reserve, *self.reserve_requests])
 
     def used_by(self, route: Route) -> list[RateLimit]:
-        """Return the limits against which a request with this answer counts."""
+        """Return the limits that a request on this route counts against."""
         return {
             Route.OPEN: self.unused.of_address,
             Route.FIRST: self.first_mails,
@@ -79,7 +79,7 @@ class _CallerLimits:
 
 
 def seniority(email: str) -> Seniority | None:
-    """Return what the account of an address has earned, or None if there is no such account."""
+    """Return the seniority of the account with this email address, or None if there's no such account."""
     found = _account(email)
     if found is None:
         return None
@@ -88,11 +88,12 @@ def seniority(email: str) -> Seniority | None:
 
 
 def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Grant:
-    """Decide a request for a sign-in code, and count its mail.
+    """Decide on a sign-in code request and count its email against the budget.
 
     The budget has an open part for any address, and a reserve for addresses that have an account. Once only the reserve
-    is left, an address without an account gets NO_MAIL. Its caller sees the same answer as for RESERVE, and so cannot
-    learn who has an account. `mail_id` lets `give_back` refund a mail that could not be sent.
+    is left, an address without an account gets NO_MAIL. The caller sees the same response as for RESERVE, so they can't
+    tell who has an account. `mail_id` lets `give_back` refund an email that couldn't be sent.
+
     Raises: MailBudgetSpent.
     """
     sent = _lock_and_count()
@@ -119,18 +120,18 @@ def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Gran
     if route in {Route.OPEN, Route.FIRST}:
         return Grant.MAIL
 
-    # A code that is used is refunded, so this limit counts the codes that the network has wasted.
+    # Codes are refunded when they're used, so this limit counts the codes that the network has wasted.
     rate_limits.take(caller.unused.before_receipts)
-    # The budget still has mails for newcomers, so only the limit of the caller's IP address stood in the way.
+    # The budget still has emails for newcomers, so the caller was only blocked by the limit on their IP address.
     if not request.may_use_open_part and budget.allows(Rank.NEWCOMER, sent):
         _report_limited_host(visitor.host, sent)
     return Grant.RESERVE if route is Route.RESERVE else Grant.NO_MAIL
 
 
 def code_used(email: str, visitor: Visitor, rules: Sequence[RateLimit]) -> None:
-    """Refund a code to these limits, because it was used.
+    """Refund a code to these limits once it has been used.
 
-    An established account on a new device also gives back its network's first code, which is meant for newcomers.
+    An established account on a new device also refunds its network's first code, since those are meant for newcomers.
     """
     refunded = list(rules)
     earned = None if visitor.has_verified(email) else seniority(email)
@@ -140,7 +141,7 @@ def code_used(email: str, visitor: Visitor, rules: Sequence[RateLimit]) -> None:
 
 
 def take_for_notice(budget: MailBudget, mail_id: str, rank: Rank) -> int:
-    """Count a mail that can wait and return 0, or return the microseconds that it must wait."""
+    """Count a non-urgent email and return 0, or return the microseconds to wait if it can't be sent yet."""
     sent = _lock_and_count()
     wait_us = _wait_us(budget.limits(rank), sent)
     if not wait_us:
@@ -149,18 +150,18 @@ def take_for_notice(budget: MailBudget, mail_id: str, rank: Rank) -> int:
 
 
 def give_back(mail_id: str, rules: Sequence[RateLimit] = ()) -> None:
-    """Refund a mail that could not be sent, to the budget and to these limits of its caller."""
+    """Refund an email that couldn't be sent, both to the budget and to the given per-caller limits."""
     rate_limits.refund(rules)
     MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
 
 
 def sent_by_rank() -> dict[int, int]:
-    """Count the mails of the last 24 hours."""
+    """Count the emails sent in the last 24 hours, by rank."""
     return dict(_count_by_rank(now() - DAY_US))
 
 
 def concerns(budget: MailBudget) -> list[warnings.Concern]:
-    """Warn operators before somebody gets no code, and while that lasts."""
+    """Return admin warnings if sign-in codes are about to be cut off for some users, or already have been."""
     sent = sent_by_rank()
     is_near = any(limit.is_reached(sent, NEAR_PERCENT) for limit in budget.limits(Rank.NEWCOMER))
     if not sent or not is_near:
@@ -172,14 +173,14 @@ def concerns(budget: MailBudget) -> list[warnings.Concern]:
 
 
 def _lock_and_count() -> dict[int, int]:
-    """Lock the budget until the transaction ends, and count the mails of the last 24 hours."""
+    """Lock the budget until the transaction ends, and count the emails sent in the last 24 hours."""
     named_locks.lock("mail budget")
     _delete_until(earliest_now() - DAY_US)
     return sent_by_rank()
 
 
 def _record(budget: MailBudget, mail_id: str, rank: Rank, sent: Sent) -> None:
-    """Count a mail. If that stops the codes of another rank, record an event, but at most one of a kind an hour."""
+    """Count an email. If this cuts off another rank's codes, record an event (at most hourly per kind)."""
     prepared.insert_row(MailedCode, mail_id=mail_id, sent_at=now(), rank=int(rank))
     sent_now = {**sent, rank: sent.get(rank, 0) + 1}
     before = _closed_warning(budget, sent)
@@ -200,7 +201,7 @@ def _is_first_in_hour(name: str) -> bool:
 
 
 def _closed_warning(budget: MailBudget, sent: Sent) -> warnings.Concern | None:
-    """Return the warning about the highest rank that gets no code, if there is one."""
+    """Return the warning for the highest rank whose codes are cut off, if any."""
     for rank, warning in _WARNING_WHEN_CLOSED.items():
         if not budget.allows(rank, sent):
             return warning(sent=sum(sent.values()), per_day=budget.per_day)
@@ -208,7 +209,7 @@ def _closed_warning(budget: MailBudget, sent: Sent) -> warnings.Concern | None:
 
 
 def _refusal(request: CodeRequest, caller: _CallerLimits, budget: MailBudget, sent: Sent) -> MailBudgetSpent:
-    """Return the error that says when the open part or the reserve will have a code for this caller."""
+    """Build the error that tells this caller when the open part or the reserve will next have a code for them."""
     open_part_us = max(_wait_us(budget.limits(Rank.NEWCOMER), sent), caller.open_part_wait_us())
     reserve_us = max(_wait_us(mail_order.reserve_limits(request, budget), sent), caller.reserve_wait_us())
     seconds = max(1, in_seconds(min(open_part_us, reserve_us)))
@@ -216,17 +217,17 @@ def _refusal(request: CodeRequest, caller: _CallerLimits, budget: MailBudget, se
 
 
 def _wait_us(limits: Sequence[Limit], sent: Sent) -> int:
-    """Return how long it takes until none of the limits is reached. That is 0 only if none is reached now."""
+    """Return the time until none of the limits is reached. This is only 0 if none is reached now."""
     waits_us = [max(1, _until_below_us(limit)) for limit in limits if limit.is_reached(sent)]
     return max(waits_us, default=0)
 
 
 def _until_below_us(limit: Limit) -> int:
-    """Return how long it takes until so many mails are a day old that the limit allows another one."""
+    """Return the time until enough emails have left the 24-hour window for the limit to allow another."""
     if not limit.max_mails:
         return DAY_US
-    # The limit counts the mails of a range of ranks. It allows another one when the last of its newest `max_mails`
-    # mails leaves the window.
+    # The limit counts emails across a range of ranks. It allows another email when the oldest of the newest `max_mails`
+    # emails leaves the window.
     blocking_at = _sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
     if blocking_at is None:
         return 0

@@ -1,4 +1,4 @@
-"""Give free storage once to each mailbox, for as long as the account that got it exists."""
+"""Give each mailbox free storage only once, for as long as the account that received it exists."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from cloudgrpc.meta.db import rows
 
 
 def has_free_storage(email: str) -> bool:
-    """Return whether an existing account has already received the free storage of this address's mailbox."""
+    """Return whether an existing account has already received the free storage for this address's mailbox."""
     return Mailbox.select().where(Mailbox.digest == mailbox_digest(email)).exists()
 
 
@@ -17,16 +17,19 @@ def record(email: str, account_id: str) -> None:
 
 
 def follow(account_id: str, email: str) -> None:
-    """Count an account's free storage for its new mailbox too. The old one stays, or moving would give it again."""
+    """Count an account's free storage against its new mailbox too.
+
+    The old mailbox stays recorded. Otherwise, changing address would let it claim free storage again.
+    """
     if Mailbox.select().where(Mailbox.account == account_id).exists():
         record(email, account_id)
 
 
 def record_existing() -> None:
-    """Record the accounts of releases that knew no mailboxes or ignored all dots. They keep what they have.
+    """Backfill mailboxes for accounts from releases that didn't track them or ignored all dots.
 
-    An empty table means the first case, and each mailbox goes to its oldest account. In the second case, a digest of
-    the address without dots is replaced by today's digest.
+    The accounts keep their storage. An empty table means that mailboxes weren't tracked, so each one is assigned to its
+    oldest account. Otherwise, any digest of an address with its dots removed is replaced with the current digest.
     """
     owners = dict(rows(Mailbox.select(Mailbox.digest, Mailbox.account)))
     accounts = Account.select(Account.email, Account.account_id).where(Account.root_id != "")

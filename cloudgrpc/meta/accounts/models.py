@@ -1,4 +1,4 @@
-"""Define the tables of accounts, sign-in, keys, mail and the site."""
+"""Database tables for accounts, sign-in, keys, email and site settings."""
 
 from __future__ import annotations
 
@@ -16,117 +16,117 @@ from cloudgrpc.meta.models import Table
 
 
 class Account(Table):
-    """A person's account.
+    """A user's account.
 
-    No upload can raise used_bytes + reserved_bytes above the quota by more than the open uploads will free.
+    An upload can never push used_bytes + reserved_bytes over the quota by more than the open uploads will free.
     """
 
     account_id = TextField(primary_key=True)
-    # `core.accounts.otp.check_email` has normalized the address.
+    # Normalised by `core.accounts.otp.check_email`.
     email = TextField(unique=True)
     full_name = TextField()
     quota_bytes = BigIntegerField(constraints=[Check("quota_bytes >= 0")])
-    # The total size of all file versions but the extra ones, including the trash. Copies on several nodes count once.
+    # Total size of all file versions, including the trash but not the extra versions kept outside the quota. Replicas
+    # count only once.
     used_bytes = BigIntegerField(default=0, constraints=[Check("used_bytes >= 0")])
-    # Open uploads have reserved this many bytes.
+    # Bytes reserved by open uploads.
     reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])
-    # What `core.accounts.items` limits. The trash counts, and the root folder does not.
+    # Counters for the limits in `core.accounts.items`. They include the trash but not the root folder.
     entry_count = BigIntegerField(default=0)
     version_count = BigIntegerField(default=0)
     property_bytes = BigIntegerField(default=0)
-    # The owner's changes may delete trash and older versions in order to fit.
+    # Whether trash and previous versions may be deleted automatically to make space for the owner's changes.
     auto_free = BooleanField(default=False)
-    # The owner was told that the drive is nearly full when it had this quota.
+    # The quota at the time the owner was warned that their drive is nearly full.
     warned_quota_bytes = BigIntegerField(null=True)
-    # This is the root folder's ID. It is "" if the account was removed, and its rows are being deleted.
+    # The root folder's ID, or "" if the account has been removed and its rows are being deleted.
     root_id = TextField()
     created_at = BigIntegerField()
     last_login_at = BigIntegerField(null=True)
-    # The files of a closed account are deleted at this time. It is null if the account is open.
+    # When a closed account's files will be deleted. Null if the account is open.
     closes_at = BigIntegerField(null=True)
-    # An operator sets this. While it is set, nobody can sign in.
+    # Set by an admin. No one can sign in to the account while it is set.
     disabled_at = BigIntegerField(null=True)
-    # The account's owner is shown this reason.
+    # Shown to the account's owner.
     disabled_reason = TextField(default="")
-    # The account key, wrapped with a master key: "<master key ID>:<base64>". It wraps the data keys of all files of the
-    # account. "" if there is none yet.
+    # The account key, wrapped with a master key: "<master key ID>:<base64>", or "" if there is none yet. It wraps the
+    # data keys of all the account's files.
     wrapped_key = TextField(default="")
-    # The language and the time zone, such as Africa/Douala, are as the page last reported them. They are "" if it never
-    # has.
+    # The language and time zone (such as Africa/Douala) last reported by the web app, or "" if never reported.
     language = TextField(default="")
     time_zone = TextField(default="")
     wants_sms = BooleanField(default=False)
-    # The page shows photos from this day in earlier years above the timeline.
+    # Whether the web app shows photos from this day in previous years above the timeline.
     shows_on_this_day = BooleanField(default=True)
-    # Screenshots are hidden from the timeline, see `photos.hidden`.
+    # Whether screenshots are hidden from the timeline. See `photos.hidden`.
     hides_screenshots = BooleanField(default=False)
-    # The history last recorded at this time that the operator exports the files. It is null before the first export.
+    # When an admin's export of the files was last recorded in the history. Null before the first export.
     exported_at = BigIntegerField(null=True)
-    # All links of the account have sent this many bytes, including links that have ended.
+    # Total bytes served by the account's links, including links that are no longer active.
     link_bytes = BigIntegerField(default=0)
-    # On this day, counted from 1970, the links have sent `link_day_bytes`.
+    # The day (in days since 1970) that `link_day_bytes` applies to.
     link_day = BigIntegerField(default=0)
     link_day_bytes = BigIntegerField(default=0)
-    # An operator sets this after a report.
+    # Set by an admin after a link has been reported.
     are_links_suspended = BooleanField(default=False)
-    # The quota follows the size of the drive. This is null for an account from release 0.5.0 or earlier.
+    # Whether the quota tracks the cluster's capacity. Null for accounts from release 0.5.0 or earlier.
     follows_disks = BooleanField(null=True)
 
 
 class OtpChallenge(Table):
-    """The sign-in code that was sent to an e-mail address. While it is valid, every further mail repeats it."""
+    """The sign-in code sent to an email address. Further emails resend the same code for as long as it is valid."""
 
-    # For known devices this is not the plain address, but the name that `core.accounts.parties.subject` gives.
+    # The email address or, for known devices, the name returned by `core.accounts.parties.subject`.
     email = TextField(primary_key=True)
-    # This is a keyed digest of the code. The code itself is not stored.
+    # Keyed digest of the code. The code itself isn't stored.
     digest = TextField()
     expires_at = BigIntegerField()
-    # This counts the wrong entries. After `otp.MAX_ATTEMPTS` of them the code is invalid.
+    # Number of incorrect attempts. The code becomes invalid after `otp.MAX_ATTEMPTS`.
     attempts = IntegerField(default=0)
-    # Together with the digest key, the seed gives the code and the link again. It is "" if the code was not mailed.
+    # Used with the digest key to regenerate the code and the link. "" if the code wasn't emailed.
     seed = TextField(default="")
-    # This is a keyed digest of the token in the mail's link.
+    # Keyed digest of the token in the emailed link.
     link_digest = TextField(default="")
 
 
 class MailedCode(Table):
-    """A mail that has left. It counts against the budget of mails for 24 hours."""
+    """A sent email. It counts against the email budget for 24 hours."""
 
     mail_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
-    # `core.accounts.mail_order` defines the ranks.
+    # See `core.accounts.mail_order` for the ranks.
     rank = IntegerField(default=9)
 
 
 class SentSms(Table):
-    """An attempt to send an SMS. It counts against the budget of SMS for 24 hours."""
+    """An attempt to send an SMS. It counts against the SMS budget for 24 hours."""
 
     sms_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
 
 
 class Proof(Table):
-    """The proof that a client verified an e-mail address. It is valid for one call of Enroll or Login.
+    """Proof that a client has verified an email address, valid for a single Enroll or Login request.
 
-    The client sends the verification token, or uses the same connection on which it verified the address.
+    The client either sends the verification token or reuses the connection on which it verified the address.
     """
 
-    # This is a keyed digest of the verification token.
+    # Keyed digest of the verification token.
     digest = TextField(primary_key=True)
     email = TextField(index=True)
-    # The token expires at this time.
+    # When the token expires.
     expires_at = BigIntegerField()
-    # These are the address and the port of the connection. Behind a proxy this is "", and only the token counts.
+    # The connection's IP address and port. Behind a proxy it is "", and only the token is accepted.
     peer = TextField()
-    # Until this time, the connection is accepted instead of the token.
+    # The time until which the connection is accepted in place of the token.
     peer_expires_at = BigIntegerField()
 
 
 class OperatorLink(Table):
-    """A sign-in link that an operator has made, and that was not used yet. An account has at most one."""
+    """An unused sign-in link created by an admin. Each account has at most one."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE", primary_key=True)
-    # This is a keyed digest of the link's code. The code itself is not stored.
+    # Keyed digest of the link's code. The code itself isn't stored.
     digest = TextField()
     expires_at = BigIntegerField()
 
@@ -137,97 +137,100 @@ class OperatorLink(Table):
 class Session(Table):
     """A client that is signed in to an account."""
 
-    # This is a keyed digest of the session token. The token itself is not stored.
+    # Keyed digest of the session token. The token itself isn't stored.
     digest = TextField(primary_key=True)
-    # This ID identifies the session in lists, but gives no access.
+    # Identifies the session in lists. It doesn't grant access.
     session_id = TextField(unique=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
     created_at = BigIntegerField()
     expires_at = BigIntegerField(index=True)
-    # This is the client's IPv4 address or IPv6 network at sign-in, or "" if that is unknown.
+    # The client's IPv4 address or IPv6 network at sign-in, or "" if unknown.
     peer = TextField()
-    # This time may be a minute too old, which saves a write for each call.
+    # May be up to a minute out of date, to avoid a write on every request.
     last_used_at = BigIntegerField(default=0)
-    # This is the program's name, as the client reported it.
+    # The program name reported by the client.
     client = TextField(default="")
-    # Each use lets the session last this long from then on. With 0, use does not prolong it.
+    # How long the session stays valid after each use. 0 means that using it doesn't extend it.
     renewal_us = BigIntegerField(default=0)
-    # This passkey opened the session. It is "" after a sign-in with a code.
+    # The passkey used to sign in, or "" if a code was used.
     passkey_id = TextField(default="")
-    # This is a keyed digest of the unused code that admits another device, or null. `accounts.pairing` explains it.
+    # Keyed digest of the unused pairing code for signing in another device, or null. See `accounts.pairing`.
     pairing_digest = TextField(null=True)
     pairing_expires_at = BigIntegerField(null=True, index=True)
 
 
 class Passkey(Table):
-    """The public key of a passkey that signs in to an account."""
+    """The public key of a passkey used to sign in to an account."""
 
     account_id: str
     passkey_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # The browser names the passkey by this ID, here in hexadecimal.
+    # The ID that the browser uses for the passkey, in hexadecimal.
     credential_id = TextField(unique=True)
-    # `integrations.webauthn` defines the form of the credential.
+    # See `integrations.webauthn` for the format.
     credential = TextField()
-    # The drive had this name when the passkey was added. Browsers offer the passkey nowhere else.
+    # The server's hostname when the passkey was added. Browsers only offer the passkey on that hostname.
     host = TextField()
-    # This browser added the passkey.
+    # The browser that added the passkey.
     client = TextField()
-    # This session added the passkey.
+    # The session that added the passkey.
     made_in = TextField()
     created_at = BigIntegerField()
     last_used_at = BigIntegerField(null=True)
 
 
 class UsedChallenge(Table):
-    """A challenge with which a passkey has signed in. The row keeps the same response from being replayed."""
+    """A challenge that has been used for a passkey sign-in, stored so that the response can't be replayed."""
 
     nonce = TextField(primary_key=True)
 
-    # By this time the challenge itself has expired, so the row can be deleted.
+    # When the row can be deleted, because the challenge itself will have expired.
     expires_at = BigIntegerField(index=True)
 
 
 class Pace(Table):
-    """The state of one rate limit. `core.accounts.rate_limit` explains the algorithm."""
+    """The state of a rate limit. See `core.accounts.rate_limit` for the algorithm."""
 
-    # The name says what is counted, and for whom.
+    # Identifies what is being counted, and for whom.
     name = TextField(primary_key=True)
-    # A time in the past means that nothing is limited.
+    # A time in the past means that no requests are being throttled.
     due_at = BigIntegerField(index=True)
 
 
 class AccessKey(Table):
-    """A program's permission to use a drive. An expired key stays, so that its owner sees why the program fails."""
+    """A key that gives a program access to a user's drive.
+
+    Expired keys are kept so that the owner can see why the program stopped working.
+    """
 
     account_id: str
-    # This ID identifies the key in lists and events, but gives no access.
+    # Identifies the key in lists and events. It doesn't grant access.
     key_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This is a keyed digest of the key.
+    # Keyed digest of the key.
     digest = TextField(unique=True)
     name = TextField()
-    # This is "" for the whole drive. The folder may have been deleted since the key was made.
+    # The folder that the key is restricted to, or "" for the whole drive. The folder may have been deleted since.
     folder_id = TextField()
     is_read_only = BooleanField()
-    # What such a key deletes or replaces is deleted permanently.
+    # If set, anything that the key deletes or replaces is deleted permanently.
     is_for_backups = BooleanField(default=False)
-    # Such a key belongs to a sync app. Its first use clears `until_at`.
+    # Whether the key belongs to a sync app. If so, its first use clears `until_at`.
     is_for_device = BooleanField(default=False)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
-    # This is null if the key does not expire.
+    # Null if the key never expires.
     until_at = BigIntegerField(null=True)
     last_used_at = BigIntegerField(null=True)
-    # The peer and the client are those of the last use.
+    # The peer and client that last used the key.
     peer = TextField(default="")
     client = TextField(default="")
-    # This names the last photo or video that the device has stored.
+    # Name of the last photo or video that the device uploaded.
     last_photo = TextField(default="")
     last_photo_at = BigIntegerField(null=True)
-    # This counts the photos since the owner was last told that the device is silent.
+    # Number of photos uploaded since the owner was last told that the device had stopped backing up.
     photo_count = BigIntegerField(default=0)
-    # The owner was last reminded at this time to look for photos that the device has skipped.
+    # When the owner was last reminded to check for photos that the device skipped.
     reminded_at = BigIntegerField(null=True)
 
     class Meta:
@@ -235,19 +238,19 @@ class AccessKey(Table):
 
 
 class MissingFile(Table):
-    """A file that a device was refused, and that has not arrived since."""
+    """A file whose upload from a device was rejected, and that hasn't been uploaded since."""
 
-    # This account holds the key.
+    # The account that owns the key.
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     key = ForeignKeyField(AccessKey, on_delete="CASCADE", column_name="key_id", index=False)
     name = TextField()
-    # The file has at least this size. The column is 0 unless the file lacks storage.
+    # A lower bound on the file's size. 0 unless the file was rejected for lack of storage.
     size_bytes = BigIntegerField()
-    # The file was last refused at this time.
+    # When the file was last rejected.
     refused_at = BigIntegerField()
-    # This is the kind of the notice that reports the file.
+    # The kind of notification that reports the file.
     kind = TextField()
-    # The file did not fit this quota. It is null if the refusal had another reason.
+    # The quota that the file didn't fit in, or null if it was rejected for another reason.
     quota_bytes = BigIntegerField(null=True)
 
     class Meta:
@@ -257,28 +260,31 @@ class MissingFile(Table):
 
 
 class DeletingKey(Table):
-    """An access key or a shell's session that has lately deleted or overwritten entries. The row outlives it."""
+    """An access key or shell session that recently deleted or overwrote entries.
+
+    The row outlives the key or session.
+    """
 
     account_id: str
-    # This account owns the drive.
+    # The account that owns the drive.
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     key_id = TextField()
-    # This is the key's name, or the address of its holder if that is not the owner.
+    # The key's name, or the key holder's email address if they don't own the drive.
     device = TextField()
-    # This is the time of the first change that is not counted yet.
+    # Time of the first change that hasn't been counted yet.
     began_at = BigIntegerField(null=True)
-    # This is the time of the first change of which the owner was told, or null if there is none.
+    # Time of the first change that the owner was notified about, or null if there is none.
     since_at = BigIntegerField(null=True)
-    # This column and the next say how much of those changes was in the trash at the last count.
+    # Number and total size of the entries from those changes that were in the trash at the last count.
     entry_count = BigIntegerField(default=0)
     size_bytes = BigIntegerField(default=0)
-    # This many files still had other content at that count.
+    # Number of files whose content was still overwritten at the last count.
     overwritten_count = BigIntegerField(default=0)
-    # `files.holds` explains this column.
+    # See `files.holds`.
     held_at = BigIntegerField(null=True)
-    # The owner has already answered for the changes before this time.
+    # Changes before this time don't count, because the owner has already responded to them.
     counts_from_at = BigIntegerField(default=0)
-    # How many of its uploads to existing files lacked storage during the hold.
+    # Number of this key's uploads to existing files that were rejected for lack of storage during the hold.
     refused_count = BigIntegerField(default=0)
 
     class Meta:
@@ -286,60 +292,66 @@ class DeletingKey(Table):
 
 
 class AdminKey(Table):
-    """The admin key of one operator. The gateway's own admin key is not in this table."""
+    """An individual admin's key. The gateway's own admin key isn't stored in this table."""
 
-    # A name is never reused, even after revocation, because events refer to it.
+    # Names are never reused, even after revocation, because events refer to them.
     name = TextField(primary_key=True)
     role = TextField(constraints=[Check("role IN ('view', 'operate')")])
-    # The digest has no salt, because the key is long and random.
+    # Unsalted, because the key is long and random.
     digest = TextField(unique=True)
     created_at = BigIntegerField()
-    # This is the name of the operator's key.
+    # Name of the admin key that created this one.
     created_by = TextField()
-    # This time is rounded down to the minute.
+    # Rounded down to the minute.
     last_used_at = BigIntegerField(null=True)
     revoked_at = BigIntegerField(null=True)
 
 
 class ConsoleSignOut(Table):
-    """A session of the console that has ended. A sign-in writes nothing, so that operators get in with a full disk."""
+    """An admin console session that has been signed out.
+
+    Signing in writes nothing, so that admins can still sign in when the disk is full.
+    """
 
     session_id = TextField(primary_key=True)
     ended_at = BigIntegerField(index=True)
 
 
 class Mailbox(Table):
-    """A mailbox whose free storage an account has."""
+    """A mailbox whose free storage has been given to an account."""
 
-    # `core.accounts.mailboxes` computes the digest.
+    # Computed by `core.accounts.mailboxes`.
     digest = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
 
 
 class Notice(Table):
-    """A line that waits to be mailed, and has a job. All lines of one kind for one address go into one mail."""
+    """A notification that is waiting to be emailed, with a matching job in the queue.
+
+    All notifications of the same kind for the same address are combined into one email, a line each.
+    """
 
     notice_id = TextField(primary_key=True)
     email = TextField(index=True)
-    # `core.accounts.notices` lists the kinds.
+    # See `core.accounts.notices` for the kinds.
     kind = TextField()
     line = TextField()
-    # The facts are JSON. Notices from before 0.4.0 have "".
+    # JSON, or "" for notifications from before 0.4.0.
     facts = TextField(default="")
     created_at = BigIntegerField()
-    # `core.accounts.mail_order` defines the ranks.
+    # See `core.accounts.mail_order` for the ranks.
     rank = IntegerField(default=4)
 
 
 class ListedNotice(Table):
-    """A notice in the list of an account."""
+    """An entry in an account's notification list."""
 
     account_id: str
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
-    # The number is random, and has the 31 bits that the sync apps accept.
+    # A random number, limited to the 31 bits that the sync apps accept.
     number = BigIntegerField()
     kind = TextField()
-    # The facts are JSON.
+    # JSON.
     facts = TextField()
     created_at = BigIntegerField()
     is_read = BooleanField(default=False)
@@ -350,9 +362,9 @@ class ListedNotice(Table):
 
 
 class MutedMailbox(Table):
-    """A mailbox whose reader wants no mails of one topic, such as shares."""
+    """A mailbox that has unsubscribed from emails on a topic, such as shares."""
 
-    # This names both the mailbox and the topic. `MailTopic.subscription_key` computes it.
+    # Identifies both the mailbox and the topic. Computed by `MailTopic.subscription_key`.
     digest = TextField(primary_key=True)
 
     class Meta:
@@ -360,16 +372,16 @@ class MutedMailbox(Table):
 
 
 class SiteSetting(Table):
-    """A value that an operator has set. It overrides the configuration of every gateway."""
+    """A setting changed by an admin. It overrides the configuration of every gateway."""
 
-    # The name is a field of `core.accounts.site.SiteSettings`, or "picture", "places", or "terms <version>".
+    # A field of `core.accounts.site.SiteSettings`, or "picture", "places" or "terms <version>".
     name = TextField(primary_key=True)
-    # The value is JSON.
+    # JSON.
     value = TextField()
 
 
 class Acceptance(Table):
-    """The first time that an account accepted a version of the terms."""
+    """A record of when an account first accepted a version of the terms."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     version = TextField()
@@ -380,10 +392,13 @@ class Acceptance(Table):
 
 
 class Invitation(Table):
-    """The permission to create an account with one address. It needs no secret, because a code proves the address."""
+    """Permission to create an account with a given email address.
 
-    # No account has this address.
+    It doesn't need a secret, because the sign-in code verifies the address.
+    """
+
+    # An email address that doesn't have an account.
     email = TextField(primary_key=True)
     created_at = BigIntegerField()
-    # This is the name of the operator's key.
+    # Name of the admin key that created the invitation.
     created_by = TextField()

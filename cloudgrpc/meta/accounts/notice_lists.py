@@ -1,4 +1,4 @@
-"""Keep each account's latest notices, which the page and the sync apps show."""
+"""Store each account's recent notifications, which are shown in the web app and the sync apps."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from cloudgrpc.meta.payments.models import Countdown
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# Each kind has its own limit, so that many notices of one kind do not push out those of another.
+# The limit is per kind, so that a flood of one kind of notification doesn't push out the others.
 KEPT_OF_KIND = 10
 
-# The sync apps keep a notice's number in a signed integer of 32 bits.
+# The sync apps store a notification's number as a signed 32-bit integer.
 MAX_NUMBER = (1 << 31) - 1
 
 
 class Choices(TypedDict, total=False):
-    """The columns of an account that say how its owner wants notices."""
+    """The account columns that store the owner's notification preferences."""
 
     language: str
     time_zone: str
@@ -33,14 +33,14 @@ class Choices(TypedDict, total=False):
 
 @prepared.row(Account)
 def reader(email: str) -> Any:
-    """Return the account of an address, or None."""
+    """Return the account with this email address, or None."""
     return Account.select().where(Account.email == email)
 
 
 def add(email: str, notice: notices.Notice) -> int:
-    """List a notice for the account of an address, and queue its SMS if it gets one.
+    """Add a notification to the list of the account with this email address, and queue an SMS if needed.
 
-    Return how many notices of its kind the account has received in the last 24 hours.
+    Return the number of notifications of this kind that the account has received in the last 24 hours.
     """
     account = reader(email)
     if account is None:
@@ -58,7 +58,7 @@ def add(email: str, notice: notices.Notice) -> int:
         sms.add(account.account_id, number)
 
     newest_first = _of_kind(account.account_id, notice.code)
-    # Only the newest notices of a kind stay. An SMS that has not left goes with its notice.
+    # Keep only the newest notifications of each kind. Deleting a notification also cancels its unsent SMS.
     for surplus_number, _ in newest_first[KEPT_OF_KIND:]:
         ListedNotice.delete().where(_has_number(account.account_id, [surplus_number])).execute()
         sms.cancel(account.account_id, surplus_number)
@@ -67,7 +67,7 @@ def add(email: str, notice: notices.Notice) -> int:
 
 
 def add_for_all(accounts: Any, notice: notices.Notice) -> None:
-    """List a notice for all accounts of a query."""
+    """Add a notification to the list of every account selected by the `accounts` query."""
     row = {
         "account": Account.account_id,
         "number": _new_number(),
@@ -78,7 +78,7 @@ def add_for_all(accounts: Any, notice: notices.Notice) -> None:
     }
     ListedNotice.insert_from(accounts.select(*row.values()), list(row)).execute()
 
-    # This kind always goes to all accounts at once, so the times of its newest notices are the same in every list.
+    # This kind is always sent to all accounts together, so its newest timestamps are the same in every list.
     is_of_kind = ListedNotice.kind == notice.code
     times = ListedNotice.select(ListedNotice.created_at).where(is_of_kind).distinct()
     kept_times = times.order_by(ListedNotice.created_at.desc()).limit(KEPT_OF_KIND)
@@ -87,18 +87,18 @@ def add_for_all(accounts: Any, notice: notices.Notice) -> None:
 
 @prepared.rows(ListedNotice)
 def of(account_id: str) -> Any:
-    """Return an account's notices, the newest first."""
+    """Return an account's notifications, newest first."""
     return _listed(account_id)
 
 
 @prepared.rows(ListedNotice)
 def unread_of(account_id: str) -> Any:
-    """Return the notices that an account's owner has not seen, the newest first."""
+    """Return an account's unread notifications, newest first."""
     return _listed(account_id).where(~ListedNotice.is_read)
 
 
 def mark_read(account_id: str, numbers: Sequence[int]) -> None:
-    """Record that the owner has seen these notices. If one warns of a deletion, its countdown may now run out."""
+    """Mark notifications as read. Reading a deletion warning allows its countdown to expire."""
     is_newly_read = _has_number(account_id, numbers) & ~ListedNotice.is_read
     read_kinds = ListedNotice.select(ListedNotice.kind).where(is_newly_read)
     has_unseen_warning = (Countdown.account == account_id) & (Countdown.warnings > 0) & Countdown.seen_at.is_null()
@@ -107,7 +107,7 @@ def mark_read(account_id: str, numbers: Sequence[int]) -> None:
 
 
 def unwarned() -> list[int]:
-    """Return the excess in bytes of each account over its quota whose owner has read none of the warnings."""
+    """Return the excess bytes of each over-quota account whose owner hasn't read any of the warnings."""
     has_unseen_warning = (Countdown.kind == notices.OVER_QUOTA) & (Countdown.warnings > 0) & Countdown.seen_at.is_null()
     query = Account.select(Account.used_bytes - Account.quota_bytes).join(Countdown).where(has_unseen_warning)
     return [excess_bytes for (excess_bytes,) in rows(query)]

@@ -1,8 +1,9 @@
-"""Queue all mails except sign-in codes, as a transactional outbox.
+"""A transactional outbox for all emails except sign-in codes.
 
-A notice and its job are added in the transaction of their cause, and deleted once the notice was mailed. All waiting
-notices of one kind for one address leave in one mail, a digest. The job of the oldest one stands for that mail: it
-gets the lease and counts the attempts, and the other jobs follow it.
+A notification and its job are inserted in the same transaction as the change that caused them, and are deleted once the
+email has been sent. All queued notifications of the same kind for the same address are combined into one digest email.
+The oldest notification's job represents that email: it takes the lease and counts the attempts, and the other jobs
+follow its schedule.
 """
 
 from __future__ import annotations
@@ -40,16 +41,17 @@ if TYPE_CHECKING:
 
 LINES_AT_ONCE = 10_000
 
-# Further notices of one kind for one account rank as news, or that account could hold up the receipts of all others.
+# Beyond this, an account's notifications of the same kind are ranked as news. Otherwise a single account could delay
+# everyone else's receipts.
 USUAL_PER_DAY = 5
 
-# Mails leave in the order of their ranks. Within its rank, an announcement to all customers comes last.
+# Emails are sent in rank order. Within a rank, announcements to all customers go last.
 _PRIORITY = Notice.rank * 2 + Case(None, [(Notice.kind.in_(notices.ANNOUNCEMENT_CODES), 1)], 0)
 
 
 @dataclass(frozen=True)
 class Digest:
-    """The notices of one mail, by their IDs."""
+    """The notifications that are combined into one email, keyed by ID."""
 
     mail_id: str
     email: str
@@ -60,7 +62,7 @@ class Digest:
 
 
 class _Content(TypedDict):
-    """The columns of `Notice` that do not depend on its reader."""
+    """The columns of `Notice` that don't depend on the recipient."""
 
     kind: str
     line: str
@@ -70,16 +72,19 @@ class _Content(TypedDict):
 
 
 def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
-    """Queue a notice as a mail, and list it for the address's account. `rank` replaces the notice's own rank."""
+    """Queue a notification email, and add the notification to the recipient's list if they have an account.
+
+    `rank` overrides the notification's own rank.
+    """
     if has_no_mailbox(email):
         if mail_budget.seniority(email):
             notice_lists.add(email, notice)
         return
-    # RFC 2606 reserves this domain. `upgrade` checks the drive with such an account.
+    # This domain is reserved by RFC 2606. `upgrade` uses an account in it to test the server.
     if email.endswith(".invalid"):
         return
-    # The rank decides which mails leave first when the budget is short, and a lower one is more urgent. By default it
-    # is what the reader's account has earned. `seniority` is None for an address without an account.
+    # The rank decides which emails are sent first when the budget runs low; lower is more urgent. It defaults to the
+    # rank for the seniority of the recipient's account. `seniority` is None if the address has no account.
     seniority = mail_budget.seniority(email)
     rank = rank or notice.rank
     if rank is None:
@@ -96,9 +101,10 @@ def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
 def announce(
     english: str, french: str, operator: str, *, translations: dict[str, str] | None = None, is_essential: bool = False
 ) -> int:
-    """Tell all accounts, also closed and disabled ones, and return their number. Other writes wait meanwhile.
+    """Send an announcement to all accounts, including closed and disabled ones, and return the count.
 
-    An essential announcement is mailed also to the customers who have stopped announcements.
+    Other writes are blocked while this runs. An essential announcement is emailed even to customers who have
+    unsubscribed from announcements.
     """
     notice_type = notices.AnnouncedEssential if is_essential else notices.Announced
     notice = notice_type(text_en=english, text_fr=french, translations=translations)
@@ -116,7 +122,7 @@ def announce(
 
 
 def add_missing_jobs() -> None:
-    """Add a job for each notice that has none."""
+    """Add a job for each notification that doesn't have one."""
     _jobs_for(Notice.notice_id.is_null(False), now()).execute()
 
 
@@ -125,18 +131,18 @@ def is_any_due() -> bool:
 
 
 def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Digest | None:
-    """Begin an attempt at the next mail. Return None if that mail was postponed or given up instead.
+    """Start an attempt to send the next email. Return None if none is due, or it was postponed or dropped.
 
-    `every_us` is the shortest time between two mails of one kind to one address.
-    Also return None if no mail is due. `budget` limits the mails of a day, unless it is None. `default_zone` is the
-    time zone for readers who have none of their own.
+    `every_us` is the minimum interval between two emails of the same kind to the same address. `budget` limits the
+    number of emails per day, or is None for no limit. `default_zone` is the time zone for recipients who don't have
+    their own.
     """
     named_locks.lock("notices")
     due = queue.next_due(MAIL)
     if due is None:
         return None
     due_notice = _notice(due.subject)
-    # The notice was withdrawn, or it was left out of the backup that has been restored.
+    # The notification was withdrawn, or wasn't included in the backup that has been restored.
     if due_notice is None:
         queue.remove(MAIL, due.subject)
         return None
@@ -147,15 +153,15 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
         return None
 
     oldest_id = lines[0].notice_id
-    # The oldest notice normally has its job. If it did not, no mail to this address could ever leave.
+    # The oldest notification normally has a job already. Without one, no email to this address could ever be sent.
     _add_job(oldest_id, now())
-    # Another notice of this mail may be the due one, so the oldest job is taken even if it is not due itself.
+    # Take the oldest job even if it isn't due, because the due job may belong to another notification in this email.
     attempt = queue.take(MAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
-    # A mail has the rank of its most important notice, so a further notice never holds it back.
+    # An email takes the rank of its most important notification, so adding a notification never delays it.
     top_ranked = min(lines, key=lambda line: line.rank)
     may_leave = attempt is not None and _count_or_postpone(attempt, top_ranked, mail_id, every_us, budget)
-    # The jobs of the mail's other notices get the schedule of the oldest, whether it now runs or was postponed.
+    # The email's other jobs follow the oldest job's schedule, whether that job is now running or was postponed.
     queue.follow(MAIL, oldest_id, _notice_ids(email, kind))
     if attempt is None or not may_leave:
         return None
@@ -165,22 +171,22 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
 
 
 def done(digest: Digest) -> None:
-    """Delete the notices of a mail that has left, and their jobs."""
+    """Delete the notifications and jobs of an email that has been sent."""
     _delete(list(digest.notices))
     for notice_id in digest.notices:
         queue.remove(MAIL, notice_id)
 
 
 def failed(digest: Digest) -> None:
-    """Give a mail back to the budget, after the queue has recorded that its attempt failed."""
+    """Refund an email to the budget, after the queue has recorded the failed attempt."""
     mail_budget.give_back(digest.mail_id)
     queue.follow(MAIL, digest.attempt.subject, _notice_ids(digest.email, digest.kind))
 
 
 def waiting() -> tuple[int, int]:
-    """Return how many notices wait for their turn, and for how many microseconds the oldest one has waited.
+    """Return the number of queued notifications, and how long the oldest has waited in microseconds.
 
-    Strangers' shares do not count, nor do mails that failed: a mistyped address needs no operator.
+    Shares from strangers and failed emails are excluded, because a mistyped address doesn't need an admin's attention.
     """
     is_its_job = (Job.kind == MAIL.name) & (Job.subject == Notice.notice_id)
     query = Notice.select(fn.COUNT(SQL("*")), fn.MIN(Notice.created_at)).join(Job, on=is_its_job)
@@ -195,7 +201,7 @@ def is_muted(subscription_key: str) -> bool:
 
 
 def set_muted(subscription_key: str, *, is_on: bool) -> None:
-    """Stop the mails of one topic to a mailbox, or allow them again."""
+    """Unsubscribe a mailbox from emails on a topic, or resubscribe it."""
     if is_on:
         MutedMailbox.insert(digest=subscription_key).on_conflict_ignore().execute()
     else:
@@ -213,7 +219,7 @@ def _content(notice: notices.Notice, rank: Rank) -> _Content:
 
 
 def _drop_unsendable(lines: list[Notice]) -> bool:
-    """Delete those notices of one mail that are unwanted or too old to be of use. Return whether there were any."""
+    """Delete an email's notifications that are muted or too old to be useful. Return whether there were any."""
     email = lines[0].email
     kind = lines[0].kind
     topic = notices.NOTICES[kind].topic
@@ -226,16 +232,16 @@ def _drop_unsendable(lines: list[Notice]) -> bool:
     if not dropped:
         return False
 
-    # A job that is given up stays as a warning for the operator, and a removed one does not.
+    # Giving up on a job leaves a warning for the admin. Removing the job doesn't.
     for line in dropped:
-        # Shares and invitations often go to mistyped addresses, which the operator cannot mend. Nor is
-        # anything broken if a mail became too old while the drive was off.
+        # Shares and invitations often go to mistyped addresses, which the admin can't fix. There's also nothing to fix
+        # if an email expired while the server was off.
         if line.rank < Rank.NEWS and uptime.since(line.created_at) >= patience_us:
             queue.give_up(MAIL, line.notice_id, EXPIRED)
         else:
             queue.remove(MAIL, line.notice_id)
     _delete([line.notice_id for line in dropped])
-    # Nothing may be deleted after a warning that never left, so its countdown begins again.
+    # Nothing may be deleted on the basis of a warning that was never sent, so restart the countdown.
     owner = Account.select(Account.account_id).where(Account.email == email)
     Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()
     return True
@@ -244,18 +250,21 @@ def _drop_unsendable(lines: list[Notice]) -> bool:
 def _count_or_postpone(
     attempt: queue.Attempt, notice: Notice, mail_id: str, every_us: int, budget: MailBudget | None
 ) -> bool:
-    """Count a mail against its address's pace and the day's budget. If one forbids it, postpone it and return False."""
+    """Count an email against the recipient's rate limit and the daily budget.
+
+    If either would be exceeded, postpone the email and return False.
+    """
     pace = [RateLimit(f"notice {notice.kind} {notice.email}", every_us, 1)]
     if wait_us := rate_limits.wait(pace):
         queue.postpone(attempt, wait_us)
         return False
     if budget:
-        # An announcement may take weeks, so it leaves a quarter of the budget to the other mails of its rank.
+        # Sending an announcement can take weeks, so leave a quarter of the budget for other emails of the same rank.
         if notice.kind in notices.ANNOUNCEMENT_CODES:
             budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
         if wait_us := mail_budget.take_for_notice(budget, mail_id, Rank(notice.rank)):
             queue.postpone(attempt, wait_us)
-            # The other due mails of this priority wait for the same budget, so they are postponed together.
+            # Other due emails with this priority are waiting for the same budget, so postpone them too.
             queue.postpone_alike(MAIL, notice.notice_id, wait_us)
             return False
     rate_limits.take(pace)

@@ -1,4 +1,4 @@
-"""Store the sign-in links that operators give out. Callers pass only the keyed digest of a link's code."""
+"""Store the sign-in links that admins create. Callers pass only the keyed digest of a link's code."""
 
 from __future__ import annotations
 
@@ -28,7 +28,9 @@ class StoredLink:
 def make(
     email: str, full_name: str, digest: str, policy: OvercommitPolicy, *, operator: str, visitor: Visitor
 ) -> StoredLink:
-    """Store a link in place of the account's earlier one. Create the account with `full_name` if there is none.
+    """Store a sign-in link, replacing the account's previous one.
+
+    If the account doesn't exist, create it with `full_name`.
 
     Raises: AccountDisabled, PoolPromised.
     """
@@ -42,14 +44,14 @@ def make(
     accounts.end_operator_link(account.account_id)
     OperatorLink.create(account=account.account_id, digest=digest, expires_at=moment + VALID_US)
     events.record(kinds.SignInLinkMade(email=email), account_id=account.account_id, operator=operator, visitor=visitor)
-    # A new account has no owner yet who could be surprised.
+    # A new account doesn't have an owner to alert yet.
     if not is_new_account:
         notices.add(email, SignInLinkMade(at=moment))
     return StoredLink(moment + VALID_US, is_new_account)
 
 
 def use(email: str, digest: str, proof_digest: str, visitor: Visitor) -> None:
-    """Exchange a link for the proof that a verified code gives. Raises: OperatorLinkEnded."""
+    """Exchange a link for the same proof that verifying a code gives. Raises: OperatorLinkEnded."""
     account = _locked_account(email)
     if account is None:
         raise OperatorLinkEnded(email=email)

@@ -1,4 +1,4 @@
-"""Limit the sum of all accounts' quotas."""
+"""Limit the total quota across all accounts."""
 
 from __future__ import annotations
 
@@ -27,29 +27,30 @@ IDLE_US = 30 * DAY_US
 
 @dataclass(frozen=True)
 class OvercommitPolicy:
-    """The quota of a new account, and the settings that limit the sum of all quotas."""
+    """The quota for new accounts, and the settings that limit the total quota."""
 
     new_account_bytes: int
     copies: int
     overcommit: float
-    # The gateway has a Campay account. With one, or with a place to pay, people may still enroll when no free storage
-    # is left, and then get none.
+    # Whether the gateway has a Campay account. With Campay or a payment number, people can still sign up after free
+    # storage has run out, but they don't get any.
     sells: bool = False
-    # The operator has accepted this many copies while there are too few nodes. It is 0 if she has not.
+    # The number of copies that the admin has accepted while there are too few nodes, or 0 if they haven't.
     accepted_copies: int = 0
-    # The accounts share the drive's space, so the sum of their quotas has no limit.
+    # Whether accounts share the cluster's space, in which case the total quota is unlimited.
     has_shared_quotas: bool = False
-    # The settings are those of release 0.5.0, so `new_account_bytes` may be only the drive's size on its first day.
+    # Whether the settings come from release 0.5.0, in which case `new_account_bytes` may just be the cluster's initial
+    # capacity.
     is_unnamed: bool = False
 
 
 def new_quota_bytes(policy: OvercommitPolicy) -> int:
-    """Return the quota that the settings give a new account."""
+    """Return the quota for a new account under the current settings."""
     return limit_bytes(policy) if follows_disks(policy) else policy.new_account_bytes
 
 
 def follows_disks(policy: OvercommitPolicy) -> bool:
-    """Return whether the settings leave the quota of a new account to the size of the drive."""
+    """Return whether the settings make a new account's quota track the cluster's capacity."""
     if policy.is_unnamed:
         return is_measured_quota(policy.new_account_bytes, Cluster.get().smallest_node_bytes)
     return policy.has_shared_quotas and not policy.new_account_bytes
@@ -57,14 +58,14 @@ def follows_disks(policy: OvercommitPolicy) -> bool:
 
 @prepared.exists
 def lock_quotas() -> Any:
-    """Take the lock under which quotas are raised. Otherwise two transactions could both take the last storage."""
+    """Take the lock for raising quotas, so that two transactions can't both claim the last of the storage."""
     return locked(Cluster.select(Cluster.cluster_id))
 
 
 def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | SoldOut]) -> None:
-    """Check that the sum of all quotas may grow by `needed` bytes.
+    """Check that the total quota can grow by `needed` bytes.
 
-    Raises: an error of the type `refusal`, which contains the sizes.
+    Raises: an error of type `refusal`, which includes the sizes.
     """
     lock_quotas()
     if policy.has_shared_quotas:
@@ -76,10 +77,11 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | So
 
 
 def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> None:
-    """Check that an account may buy its way to this quota.
+    """Check that there is enough capacity for an account to buy storage up to `quota_bytes`.
 
-    Free accounts that are empty or idle count only with what they store, so that they keep no buyer out.
-    `promised` is the sum of all quotas, and `limit` is the most that the nodes' capacity allows for that sum.
+    Free accounts that are empty or idle only count for what they actually store, so that they don't block paying
+    customers. `promised` is the total quota, and `limit` is the highest total that the nodes' capacity allows.
+
     Raises: SoldOut.
     """
     lock_quotas()
@@ -97,14 +99,17 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
 
 
 def free_storage(email: str, policy: OvercommitPolicy) -> int:
-    """Return the quota of a new account. Raises: PoolPromised if none is left, and none can be bought."""
-    # Each mailbox gets free storage only once, under whichever of its addresses.
+    """Return the free quota for a new account.
+
+    Raises: PoolPromised if there is no free storage left and none can be bought.
+    """
+    # A mailbox only gets free storage once, whichever of its addresses is used.
     if mailboxes.has_free_storage(email):
         return 0
     try:
         check(policy.new_account_bytes, policy, PoolPromised)
     except PoolPromised:
-        # An account without quota is useful only if it can buy some. With a limit of 0, there is nothing to sell.
+        # An account with no quota is only useful if it can buy some. If the limit is 0, there is nothing to sell.
         can_sell = policy.sells or bool(places.current())
         if not can_sell or not limit_bytes(policy):
             raise
@@ -113,13 +118,13 @@ def free_storage(email: str, policy: OvercommitPolicy) -> int:
 
 
 def is_free(free_bytes: int) -> Any:
-    """Return the condition that an account never paid, and got no more than new accounts get."""
+    """Return an SQL condition for accounts that have never paid and have no more than the free quota."""
     paid = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, Payment.completed_at.is_null(False))
     return (Account.quota_bytes <= free_bytes) & ~fn.EXISTS(paid)
 
 
 def is_idle(since_at: int) -> Any:
-    """Return the condition that nobody has signed in to an account or used it since then."""
+    """Return an SQL condition for accounts that no one has signed in to or used since `since_at`."""
     condition = fn.COALESCE(Account.last_login_at, Account.created_at) < since_at
     for table in (Session, AccessKey):
         condition &= ~fn.EXISTS(
@@ -129,35 +134,37 @@ def is_idle(since_at: int) -> Any:
 
 
 def limit_bytes(policy: OvercommitPolicy) -> int:
-    """Return how many bytes of quota all accounts together may have, or the size of the space that they share."""
+    """Return the maximum total quota in bytes or, if accounts share their space, the size of that space."""
     staying = [one for one in all_members().values() if one.is_staying]
     staying.sort(key=lambda one: one.registered_at)
     if policy.has_shared_quotas:
-        # A disk that is dead, distrusted or being replaced costs copies, but must not make the accounts read-only.
+        # A disk that is dead, distrusted or being replaced reduces the number of copies, but mustn't make accounts
+        # read-only.
         accepted = min(policy.accepted_copies or policy.copies, max(1, len(staying)))
         return storable_bytes([one.capacity_bytes for one in staying], policy.copies, accepted)
     if policy.accepted_copies:
-        # Such a drive goes on storing while a node is away, so a box that sleeps must not shrink it.
+        # This kind of cluster keeps accepting uploads while a node is offline, so a sleeping remote node mustn't reduce
+        # its capacity.
         capacities = [one.capacity_bytes for one in staying if one.is_trusted]
         return int(storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
     fitting_bytes = storable_bytes([one.capacity_bytes for one in staying], policy.copies)
-    # The capacity of a node that is away or distrusted is not for sale.
+    # Don't sell the capacity of offline or distrusted nodes.
     usable_bytes = sum(one.capacity_bytes for one in staying if one.is_online and one.is_trusted)
     return int(min(fitting_bytes, usable_bytes // policy.copies) * policy.overcommit)
 
 
 def safe_across_zones_bytes(policy: OvercommitPolicy) -> int:
-    """Return how many bytes of files the trusted nodes can hold with each copy in another zone."""
+    """Return how many bytes of files the trusted nodes can store with each copy in a different zone."""
     relied_on = [one for one in all_members().values() if one.is_staying and one.is_trusted]
     return zone_safe_bytes([(one.zone, one.capacity_bytes) for one in relied_on], policy.copies)
 
 
 def promised_bytes() -> int:
-    """Return the sum of all quotas.
+    """Return the total quota across all accounts.
 
-    It includes what accounts hold above their quotas, and one tier for each open payment. With its whole quantity,
-    one order that is never paid could close the shop. An open transfer counts for nothing, because a false claim may
-    stay open for days.
+    The total includes data stored over quota, and one tier for each open payment. If a payment's full quantity counted,
+    a single unpaid order could block all sales. Open transfers don't count at all, because a false claim can stay open
+    for days.
     """
     return sum(int(each or 0) for each in _sums()[0])
 
@@ -165,20 +172,20 @@ def promised_bytes() -> int:
 _IS_OVER = Account.used_bytes > Account.quota_bytes
 
 
-# One statement, because a payment that completes between two statements would be counted in neither. The states are
-# literals, because SQLite uses a partial index only if the query repeats its condition.
+# Use a single statement, because a payment that completed between two statements would be missed by both. The states
+# are literals because SQLite only uses a partial index if the query repeats its condition.
 @prepared.rows(tuple[Sum, Sum, Sum])
 def _sums() -> Any:
-    """Return the query of the promised bytes: of the accounts, of open payments and of unused gifts.
+    """Select the bytes promised to accounts, to open payments and to unredeemed gifts.
 
-    An open payment counts with one tier and an open transfer not at all, so that unpaid orders cannot close the shop.
+    An open payment counts as one tier and an open transfer doesn't count, so that unpaid orders can't block all sales.
     """
     sums = [
         Account.select(fn.SUM(Case(None, [(_IS_OVER, Account.used_bytes)], Account.quota_bytes))),
         Payment.select(fn.SUM(Payment.storage_bytes / Payment.quantity)).where(
             SQL("state IN ('pending', 'processing') AND mode <> 'transfer'")
         ),
-        # These gifts are paid and not used yet. Whoever gets one must be able to redeem it.
+        # Gifts that are paid for but not yet redeemed. Their recipients must be able to redeem them.
         Payment.select(fn.SUM(Payment.storage_bytes)).where(
             SQL("is_gift AND state = 'completed' AND redemption_id = ''")
         ),

@@ -1,8 +1,8 @@
-"""Store the pairing codes with which a signed-in device admits another one. Callers pass only keyed digests.
+"""Store pairing codes, which let a signed-in device sign in another. Callers pass only keyed digests.
 
-A code lives in the row of the session that made it, so whatever ends that session also ends the code. Verifying it
-puts the verification token in its place. Unlike a `Proof`, that token only signs in: an unlocked phone must not be
-enough to close the account or to change its address.
+A code is stored in the row of the session that created it, so ending the session also invalidates the code. Verifying
+the code replaces it with a verification token. Unlike a `Proof`, this token can only be used to sign in: an unlocked
+phone mustn't be enough to close the account or change its email address.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def make(person: Person, session_id: str, digest: str, visitor: Visitor) -> int:
-    """Store a code in place of the session's earlier one, and return when it expires."""
+    """Store a pairing code, replacing the session's previous one, and return its expiry time."""
     expires_at = now() + PAIRING_VALID_US
     change = Session.update(pairing_digest=digest, pairing_expires_at=expires_at)
     change.where(Session.session_id == session_id).execute()
@@ -42,7 +42,7 @@ def verify(email: str, digest: str, proof_digest: str, visitor: Visitor) -> None
 
 
 def use_token(account_id: str, proof_digest: str) -> bool:
-    """Use up the verification token of a pairing code. Return False if the account has no such token."""
+    """Consume a pairing code's verification token. Return False if the account has no such token."""
     return _replace(account_id, proof_digest, new_digest=None)
 
 

@@ -1,7 +1,7 @@
-"""Store the public keys of passkeys, and open sessions with them.
+"""Store passkeys' public keys, and start sessions with them.
 
-Every change first locks the account. Otherwise a stolen session could add a passkey, or a passkey could open a session,
-at the same moment at which the owner ends that session or removes that passkey.
+Every change locks the account first. Otherwise a stolen session could add a passkey just as the owner signs that
+session out, or a passkey could start a session just as the owner removes it.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
     from cloudgrpc.meta.accounts.accounts import Caller, NewSession
 
-# One account may have this many passkeys.
+# The limit per account.
 MAX_PASSKEYS = 20
 
 
@@ -43,13 +43,18 @@ class ListedPasskey:
 
 
 def list_all(account_id: str) -> list[ListedPasskey]:
-    """Return the passkeys of an account, the newest first."""
+    """Return an account's passkeys, newest first."""
     query = _select_listed().where(Passkey.account == account_id).order_by(Passkey.created_at.desc())
     return records(ListedPasskey, query)
 
 
 def find(credential_id: str, email: str) -> ListedPasskey:
-    """Return the passkey with this ID. Unless `email` is "", it must be that account's. Raises: PasskeyRefused."""
+    """Return the passkey with this credential ID.
+
+    If `email` isn't "", the passkey must belong to that account.
+
+    Raises: PasskeyRefused.
+    """
     query = _select_listed().where(Passkey.credential_id == credential_id)
     if email:
         query = query.join(Account).where(Account.email == email)
@@ -69,15 +74,15 @@ def find_owner_email(passkey: ListedPasskey) -> str:
 
 
 def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: Visitor) -> None:
-    """Store a passkey, and tell its owner.
+    """Store a passkey and notify its owner. Retrying has no effect.
 
-    A repeated call changes nothing.
-    `credential` holds the public key, and the browser names it by `credential_id`. `host` is the drive's host name,
-    outside which browsers do not offer the passkey.
+    `credential` contains the public key, and `credential_id` is the browser's ID for it. `host` is the server's
+    hostname; browsers don't offer the passkey anywhere else.
+
     Raises: SessionEnded, PasskeyRefused, TooManyPasskeys.
     """
     tree.lock([caller.account_id])
-    # The session may have been ended while this transaction waited for the lock.
+    # The session may have been signed out while this transaction was waiting for the lock.
     accounts.find_caller_again(caller)
 
     existing = Passkey.get_or_none(Passkey.credential_id == credential_id)
@@ -105,10 +110,11 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
 
 
 def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
-    """Open a session for a passkey that signed the challenge with this nonce.
+    """Start a session for a passkey that signed the challenge with this nonce.
 
-    The caller has verified the signature. Each nonce works only once, so a recorded response cannot be replayed. The
-    session remembers its passkey, so that removing the passkey ends it.
+    The caller must have verified the signature. Each nonce works only once, so a recorded response can't be replayed.
+    The session records its passkey, so that removing the passkey signs the session out.
+
     Raises: PasskeyRefused, AccountDisabled.
     """
     tree.lock([passkey.account_id])
@@ -122,14 +128,14 @@ def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
 
 
 def remove_own(caller: Caller, passkey_id: str, visitor: Visitor) -> None:
-    """Remove a passkey if it is the caller's, and end the sessions that it has opened, except the caller's own."""
+    """Remove a passkey if it belongs to the caller, and sign out its sessions except the current one."""
     removed_count = remove(caller.account_id, Passkey.passkey_id == tree.without_nul(passkey_id), visitor=visitor)
     if removed_count:
         Session.delete().where(Session.passkey_id == passkey_id, Session.session_id != caller.session_id).execute()
 
 
 def remove_of_session(caller: Caller, session_id: str, visitor: Visitor) -> None:
-    """Remove the passkeys that a session has added or was opened with, so that a lost phone cannot sign in again."""
+    """Remove the passkeys that a session added or signed in with, so that a lost phone can't sign in again."""
     was_added_by_session = Passkey.made_in == session_id
     has_opened_session = Passkey.passkey_id.in_(
         Session.select(Session.passkey_id).where(Session.session_id == session_id)
@@ -138,9 +144,9 @@ def remove_of_session(caller: Caller, session_id: str, visitor: Visitor) -> None
 
 
 def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
-    """Remove the account's passkeys that meet all conditions, and return their number.
+    """Remove the account's passkeys that match all `conditions`, and return how many were removed.
 
-    `cause` says who removes them, in the keywords of `events.record`.
+    `cause` contains keyword arguments for `events.record` that identify who is removing them.
     """
     tree.lock([account_id])
     found = list(Passkey.select().where(Passkey.account == account_id, *conditions))
@@ -152,7 +158,7 @@ def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
 
 
 def _use_challenge(nonce: str) -> None:
-    """Record that a challenge has been answered. Raises: PasskeyRefused if it was answered before."""
+    """Mark a challenge as used. Raises: PasskeyRefused if it has been used before."""
     insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_CHALLENGE_US)
     is_new = insert.on_conflict_ignore().as_rowcount().execute()
     if not is_new:
@@ -160,6 +166,6 @@ def _use_challenge(nonce: str) -> None:
 
 
 def _select_listed() -> Any:
-    """Return a query for the columns that `ListedPasskey` has."""
+    """Return a query that selects the fields of `ListedPasskey`."""
     columns = [getattr(Passkey, field.name).alias(field.name) for field in fields(ListedPasskey)]
     return Passkey.select(*columns)

@@ -1,6 +1,6 @@
-"""Keep the ledger of each drive. No other module writes an account's counters.
+"""Track each drive's storage use and item counts. No other module writes an account's counters.
 
-`core.accounts.quota` and `core.accounts.items` have the rules. The caller must have locked the drive.
+The rules are in `core.accounts.quota` and `core.accounts.items`. The caller must have locked the drive.
 """
 
 from __future__ import annotations
@@ -43,27 +43,27 @@ MAX_ABORTED_UPLOADS = 200
 
 @dataclass(frozen=True)
 class Claim:
-    """What an upload needs of its drive's quota. `name` names the file in an error."""
+    """The quota that an upload needs. `name` is the file name to use in error messages."""
 
     owner_id: str
     name: str
     size_bytes: int
     credit_bytes: int
-    # Only the owner may overdraw the quota, and learn what the trash and the versions hold.
+    # Only the owner can overdraw the quota, or see how much space the trash and previous versions use.
     is_by_owner: bool
     has_credit_ended: bool = False
-    # This is the file that gets a new version.
+    # The file that is getting a new version.
     file_id: str | None = None
 
 
 @dataclass(frozen=True)
 class Addition:
-    """The items that a change adds to a drive. `pushes_out`: its new version takes the place of an old one."""
+    """The items that a change adds to a drive. `pushes_out` means that its new version displaces an old one."""
 
     owner_id: str
     items: Items
     pushes_out: bool = False
-    # This is the account that makes the change, if that is known.
+    # The account making the change, if known.
     actor_id: str = ""
     # Other people's unfinished uploads don't count against the owner's limit on uploads.
     is_by_owner: bool = False
@@ -78,21 +78,23 @@ def balance_of(owner_id: str) -> Balance:
 
 
 def shortage(owner_id: str, waiting_bytes: int = 0) -> Shortage:
-    """Return what the drive lacks for the files that its devices were refused, and for `waiting_bytes` of others."""
+    """Return the drive's storage shortfall for its devices' rejected uploads, plus `waiting_bytes` more."""
     return _shortage(owner_id, balance_of(owner_id), waiting_bytes, "")
 
 
 def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
-    """Return the credit of a new version that will push `freed_bytes` out of the file."""
+    """Return the credit for a new version that will displace `freed_bytes` of the file's old versions."""
     promised_bytes = _promised(owner_id, file_id) if freed_bytes else 0
     return credit_for(size_bytes, freed_bytes, promised_bytes)
 
 
 def check_credit(claim: Claim, freed_bytes: int) -> bool:
-    """Check the quota again if a commit frees less than its credit. Return whether it overdraws.
+    """Recheck the quota if a commit frees less than its credit. Return whether the commit overdraws it.
 
-    An upload's credit is the size of the old versions that its commit was expected to push out. `freed_bytes` is what
-    the commit really pushes out. To overdraw is to exceed the quota until older data has been deleted to repay it.
+    An upload's credit is the size of the old versions that its commit was expected to displace. `freed_bytes` is the
+    size that the commit actually displaces. Overdrawing means exceeding the quota until older data is deleted to make
+    up for it.
+
     Raises: QuotaExceeded.
     """
     if freed_bytes >= claim.credit_bytes:
@@ -107,13 +109,13 @@ def check_credit(claim: Claim, freed_bytes: int) -> bool:
 
 @prepared.change
 def end_credits(owner_id: str, file_id: str) -> Any:
-    """End the credits of unfinished uploads to a file that loses a version."""
+    """Cancel the credits of open uploads to a file that is losing a version."""
     query = Upload.update(entry_id=None)
     return query.where((Upload.account == owner_id) & (Upload.state == "open"), Upload.entry_id == file_id)
 
 
 def end_purged_credits(owner_id: str) -> None:
-    """End the credits of unfinished uploads to files that were permanently deleted."""
+    """Cancel the credits of open uploads to files that have been permanently deleted."""
     for file_id in _credited(owner_id):
         if not tree.is_kept(file_id):
             end_credits(owner_id, file_id)
@@ -145,20 +147,22 @@ def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
 
 
 def settle(owner_id: str, size_bytes: int) -> None:
-    """Turn the reservation of committed uploads into used storage."""
+    """Move the bytes of committed uploads from reserved to used storage."""
     _add(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
 
 
 def unreserve(owner_id: str, size_bytes: int) -> None:
-    """Release the reservation of an abandoned upload."""
+    """Release an aborted upload's reservation."""
     _add(owner_id, reserved_bytes=-size_bytes)
 
 
 def charge(person: Person, owner_id: str, name: str, size: int, freed: int = 0, *, file_id: str | None = None) -> bool:
-    """Add `size` bytes to the used storage, and return whether that overdraws it. Raises: QuotaExceeded.
+    """Add `size` bytes to the used storage, and return whether this overdraws the quota.
 
-    `freed`: the bytes that the same transaction will release. It must then call `auto_free.repay`, and
-    `auto_free.make_way` for an overdraft by a new version of `file_id`.
+    `freed` is the number of bytes that the same transaction will release. The transaction must then call
+    `auto_free.repay`, and also `auto_free.make_way` if a new version of `file_id` causes an overdraft.
+
+    Raises: QuotaExceeded.
     """
     claim = Claim(owner_id, name, size, freed, person.account_id == owner_id, file_id=file_id)
     before = balance_of(owner_id)
@@ -176,19 +180,19 @@ def release(owner_id: str, size: int) -> None:
 
 
 def clear(owner_id: str) -> None:
-    """Release all used storage of an account that is being removed."""
+    """Release all the storage used by an account that is being removed."""
     release(owner_id, balance_of(owner_id).used_bytes)
     count(owner_id, -_held(owner_id)[1])
 
 
 def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
-    """Return the error for content of unknown size that has outgrown `left_bytes`."""
+    """Return the error for content of unknown size that has grown beyond `left_bytes`."""
     claim = Claim(owner_id, name, left_bytes + 1, 0, person.account_id == owner_id)
     return _error(claim, needed, left_bytes, balance_of(owner_id))
 
 
 def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
-    """Return None for each addition that the limits on items still allow, in order, and the error for the others."""
+    """Check each addition against the item limits, in order. Return None for each that fits, or its error."""
     drives = {owner_id: _held(owner_id) for owner_id in {one.owner_id for one in additions}}
     refusals = list[CloudError | None]()
     for one in additions:
@@ -206,7 +210,10 @@ def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
 
 
 def add(owner_id: str, added: Items, *, pushes_out: bool = False, actor_id: str = "") -> None:
-    """Admit and count the items of one change. Raises: TooManyEntries, TooManyVersions, PropertiesFull."""
+    """Check the item limits for a single change, and update the counters.
+
+    Raises: TooManyEntries, TooManyVersions, PropertiesFull.
+    """
     (refusal,) = admit([Addition(owner_id, added, pushes_out, actor_id)])
     if refusal:
         raise refusal
@@ -214,13 +221,16 @@ def add(owner_id: str, added: Items, *, pushes_out: bool = False, actor_id: str 
 
 
 def count(owner_id: str, change: Items) -> None:
-    """Count items that were admitted, or with negative numbers those that are gone. Uploads have no counter."""
+    """Update the item counters for items that passed the limit check, or were removed (negative numbers).
+
+    Uploads don't have a counter.
+    """
     if change != items.NO_ITEMS:
         _count(owner_id, change.entries, change.versions, change.property_bytes)
 
 
 def recount_items() -> None:
-    """Fill the counters of items for all accounts, after a migration or the restore of an older backup."""
+    """Recalculate the item counters of all accounts, after a migration or after restoring an older backup."""
     account_ids = [account_id for (account_id,) in rows(Account.select(Account.account_id))]
     Account.update(entry_count=0, version_count=0, property_bytes=0).execute()
     for account_id, held in item_counts.of_drives(account_ids).items():
@@ -228,17 +238,20 @@ def recount_items() -> None:
 
 
 def limit_of(owner_id: str, limit: ItemLimit) -> int:
-    """Return a limit on something that has no counter, for this account's quota."""
+    """Return the value of an item limit that has no counter, based on this account's quota."""
     return limit.of(_held(owner_id)[0])
 
 
 def whose(owner_id: str, actor_id: str) -> str | None:
-    """Return the fact by which a refusal tells a member whose limit it is."""
+    """Return the owner's email address, so that an error can tell a member whose limit was reached.
+
+    Return None if the actor is the owner or is unknown.
+    """
     return None if actor_id in {"", owner_id} else str(Account.get_by_id(owner_id).email)
 
 
 def _held(owner_id: str) -> tuple[int, Items]:
-    """Return the account's quota, and the items of its drive. Raises: Missing."""
+    """Return the account's quota and item counts. Raises: Missing."""
     row = _item_counts(owner_id)
     if row is None:
         raise Missing(what=f"Account {owner_id}")
@@ -279,16 +292,16 @@ def _reclaim_unsent(balance: Balance, claim: Claim) -> Balance:
 
 
 def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes: int = 0) -> bool:
-    """Return whether a claim may exceed the quota, because older data can be deleted to make up for it.
+    """Return whether a claim can exceed the quota because older data can be deleted to make up for it.
 
-    That data is the versions of the replaced file, or with `auto_free` also the trash and all older versions. Only the
-    owner may cause such a deletion. `size_bytes` are not in the balance yet. `credit_bytes` are, as the claim's own
-    credit.
+    That data is the versions of the file being replaced and, with `auto_free`, also the trash and all previous
+    versions. Only the owner can trigger this deletion. `size_bytes` isn't included in the balance yet. `credit_bytes`
+    is already included, as the claim's own credit.
     """
     if not claim.is_by_owner:
         return False
     newest_bytes, all_bytes = past.replaceable(claim.file_id)
-    # Without this bound, uploads to one file could pile up.
+    # Without this bound, uploads to a single file could pile up.
     is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes
     if is_bounded and balance.may_replace(size_bytes + credit_bytes, all_bytes):
         return True
@@ -301,10 +314,10 @@ def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceede
 
 
 def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name: str) -> Shortage:
-    """Return the figures from which the storage that a drive lacks is calculated.
+    """Return the figures needed to calculate a drive's storage shortfall.
 
-    `waiting_bytes` is added to the sizes of the files that devices were refused. A refused file with the name
-    `waiting_name` is left out, so that it does not count twice. The past is the trash and the older versions.
+    `waiting_bytes` is added to the total size of the devices' rejected uploads. A rejected file named `waiting_name` is
+    excluded so that it isn't counted twice. `past_bytes` covers the trash and previous versions.
     """
     live_bytes, missing_bytes = _live_and_missing(owner_id, waiting_name) or (0, 0)
     past_bytes = max(0, balance.used_bytes - live_bytes)
@@ -316,9 +329,9 @@ def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name:
 def _error(claim: Claim, needed: Size | str, left_bytes: int, balance: Balance) -> QuotaExceeded:
     """Build the error for a claim that exceeds the quota.
 
-    The owner learns what fills the drive, when a plan ended, and how much more quota would be `enough`. They also
-    learn of a hold, because older versions and the trash then do not make room as they usually do. Others learn
-    whose storage is full, but not what fills it. A link's visitors get LinkFull in its place.
+    The owner is told what is using their storage, when their plan expired, and how much more quota would be `enough`.
+    They are also told about any hold, because it stops previous versions and the trash from being deleted to free space
+    as usual. Other users are told whose storage is full, but not what is using it. Link visitors get LinkFull instead.
     """
     left = Size(size_bytes=max(0, left_bytes))
     quota = Size(size_bytes=balance.quota_bytes)
@@ -330,7 +343,8 @@ def _error(claim: Claim, needed: Size | str, left_bytes: int, balance: Balance) 
     ended_at = Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()
     trash_bytes = held.trash_bytes + held.held_trash_bytes
     enough_bytes = _shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
-    # Without a hold, only a replaced file's own versions make room, unless the owner has chosen `auto_free`.
+    # Even without a hold, only the replaced file's own versions are deleted to free space, unless the owner has turned
+    # on `auto_free`.
     usually_frees_storage = balance.auto_free or claim.file_id is not None
     is_held = usually_frees_storage and bool(holds.held_moments(owner_id))
     return QuotaExceeded(
@@ -370,7 +384,7 @@ def _promised(owner_id: str, file_id: str) -> Any:
 
 @prepared.row(Balance)
 def _balance(owner_id: str) -> Any:
-    """Select an account's counters and the credits of its open uploads. A credit without `entry_id` has ended."""
+    """Select an account's counters and its open uploads' credits. A credit with no `entry_id` has ended."""
     return Account.select(
         Account.quota_bytes,
         Account.used_bytes,

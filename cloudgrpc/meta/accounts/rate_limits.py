@@ -1,4 +1,4 @@
-"""Apply rate limits that all gateways share and that survive restarts."""
+"""Rate limits that are shared by all gateways and survive restarts."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ if TYPE_CHECKING:
 
 
 def take(rules: Sequence[RateLimit]) -> int:
-    """Count a call against all these limits, or against none of them if one is exceeded.
+    """Count a request against all of these limits, or against none of them if any is exceeded.
 
-    Return the microseconds to wait, or 0 if the call is allowed and was counted.
+    Return the time to wait in microseconds, or 0 if the request was allowed and counted.
     """
     dues = {}
     wait = 0
-    # The limits are always locked in the same order, to avoid deadlocks.
+    # Always lock the limits in the same order to avoid deadlocks.
     for rule in sorted(rules, key=lambda rule: rule.name):
         _lock(rule.name)
         last_due_at = _due_at(rule.name)
-        # The time is read after the wait for the lock.
+        # Read the time only after acquiring the lock.
         dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())
         wait = max(wait, rule_wait)
     if not wait:
@@ -38,7 +38,7 @@ def take(rules: Sequence[RateLimit]) -> int:
 
 
 def wait(rules: Sequence[RateLimit]) -> int:
-    """Return how many microseconds a call would have to wait now. No call is counted."""
+    """Return how many microseconds a request would have to wait, without counting it."""
     due_times = {rule.name: _due_at(rule.name) for rule in rules}
     moment = now()
     return max((take_turn(rule, due_times[rule.name], moment)[1] for rule in rules), default=0)
@@ -46,28 +46,28 @@ def wait(rules: Sequence[RateLimit]) -> int:
 
 @prepared.change
 def _lock(name: str) -> Any:
-    """Lock the row of a limit until the transaction ends. Create the row if it does not exist.
+    """Lock a limit's row until the end of the transaction, creating the row if necessary.
 
-    An existing row is updated with its own value, which locks it. If the insert ignored the existing row instead,
-    `sweep` could delete the row before it is read.
+    An existing row is locked by updating it to its current value. If the insert ignored the conflict instead, `sweep`
+    could delete the row before it is read.
     """
     return Pace.insert(name=name, due_at=0).on_conflict(conflict_target=[Pace.name], update={Pace.due_at: Pace.due_at})
 
 
 def refund(rules: Sequence[RateLimit]) -> None:
-    """Take back one call that `take` has counted."""
+    """Refund one request that was counted by `take`."""
     for rule in sorted(rules, key=lambda rule: rule.name):
         _refund(rule.name, rule.every_us)
 
 
 @prepared.change
 def give_back(name: str) -> Any:
-    """Reset a limit, so that the next call is allowed at once."""
+    """Reset a limit so that the next request is allowed immediately."""
     return Pace.delete().where(Pace.name == name)
 
 
 def sweep() -> None:
-    """Delete the state of limits that no longer delay any call."""
+    """Delete the rows of limits that no longer delay any requests."""
     _sweep(now())
 
 

@@ -1,4 +1,4 @@
-"""List and end the sessions of an account."""
+"""List and sign out an account's sessions."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ActiveSession:
-    """A session that has neither ended nor expired. Times are microseconds since 1970."""
+    """A session that hasn't been signed out and hasn't expired. Times are in microseconds since 1970."""
 
     session_id: str
     created_at: int
@@ -35,7 +35,7 @@ class ActiveSession:
 
 
 def list_active(account_id: str) -> list[ActiveSession]:
-    """Return the active sessions of an account, newest first."""
+    """Return an account's active sessions, newest first."""
     query = (
         Session.select(
             Session.session_id,
@@ -52,17 +52,18 @@ def list_active(account_id: str) -> list[ActiveSession]:
 
 
 def log_out(digest: str, visitor: Visitor) -> None:
-    """End the session whose token has this digest. Raises: SessionEnded."""
+    """Sign out the session whose token has this digest. Raises: SessionEnded."""
     caller = find_caller(digest)
     Session.delete().where(Session.digest == digest).execute()
     events.record(kinds.SignedOut(email=caller.email), account_id=caller.account_id, visitor=visitor)
 
 
 def end(caller: Caller, session_id: str, visitor: Visitor) -> None:
-    """End one of the sessions of the caller's account, given by its ID.
+    """Sign out one of the caller's sessions by ID.
 
-    Unless it is the caller's own session, also remove the passkeys that it added or was opened with, so that a lost
-    device cannot sign in again.
+    Unless it is the current session, also remove the passkeys that it added or signed in with, so that a lost device
+    can't sign in again.
+
     Raises: SessionUnknown.
     """
     if session_id != caller.session_id:
@@ -78,9 +79,10 @@ def end(caller: Caller, session_id: str, visitor: Visitor) -> None:
 
 
 def end_others(caller: Caller, visitor: Visitor) -> int:
-    """End all sessions of the account except the one that makes this call. Return how many were ended.
+    """Sign out all of the account's sessions except the current one, and return how many were signed out.
 
-    All passkeys end too, because phones copy them to each other. So do unused sign-in links and pairing codes.
+    All passkeys are removed too, because phones sync them with each other. Unused sign-in links and pairing codes are
+    also revoked.
     """
     end_operator_link(caller.account_id)
     pairing.end_all(caller.account_id)
@@ -94,7 +96,7 @@ def end_others(caller: Caller, visitor: Visitor) -> int:
 
 
 def touch(digest: str, renewal_us: int) -> None:
-    """Record that the session was used now, and renew it for `renewal_us` if it is of the kind that stays."""
+    """Record that the session was just used and, if it is renewable, renew it for `renewal_us`."""
     moment = now()
     _touch(digest, moment, renewal_us, moment + renewal_us)
 

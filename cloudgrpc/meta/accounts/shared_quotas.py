@@ -1,4 +1,4 @@
-"""Keep the quotas of a drive with shared space at the size of its disks, unless an operator has set them."""
+"""Keep quotas in line with disk capacity on a server with shared space, unless an admin has set them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def outdated(policy: OvercommitPolicy) -> list[str]:
     """Return the IDs of the accounts that `follow` would change."""
     size_bytes = overcommit.limit_bytes(policy)
-    # Without nodes, the size of the drive is unknown.
+    # Without any nodes, the cluster's capacity is unknown.
     if not size_bytes:
         return []
     query = Account.select(Account.account_id).where(_is_outdated(policy, size_bytes))
@@ -26,7 +26,7 @@ def outdated(policy: OvercommitPolicy) -> list[str]:
 
 
 def follow(account_id: str, policy: OvercommitPolicy) -> None:
-    """Set a quota to the size of the drive. It never falls below what the account stores and is uploading."""
+    """Set an account's quota to the cluster's capacity, but never below its used and reserved bytes."""
     size_bytes = overcommit.limit_bytes(policy)
     change = Account.update(quota_bytes=_target_bytes(size_bytes), follows_disks=True)
     change.where(Account.account_id == account_id, _is_outdated(policy, size_bytes)).execute()
@@ -43,6 +43,6 @@ def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Any:
     is_too_large = Account.quota_bytes > _target_bytes(size_bytes) + margin_bytes
     condition = Account.follows_disks & (is_too_small | is_too_large)
     if policy.is_unnamed and overcommit.follows_disks(policy):
-        # An account of release 0.5.0 begins to follow if it still has the quota that `setup` measured.
+        # An account from release 0.5.0 starts tracking capacity if it still has the quota that `setup` measured.
         condition |= Account.follows_disks.is_null() & (Account.quota_bytes == policy.new_account_bytes)
     return condition

@@ -1,4 +1,4 @@
-"""Store the settings by which operators override the gateways' configuration."""
+"""Store the site settings that admins use to override the gateways' configuration."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.site import SiteSettings
 
-# The logo has a row of its own, so that reading the settings does not read it.
+# The logo is stored in a separate row so that it isn't loaded with the other settings.
 PICTURE = "picture"
 
 
@@ -37,20 +37,21 @@ def logo() -> bytes:
 
 
 def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[str], operator: str) -> None:
-    """Override some settings, and drop the overrides in `reset`. The value of "logo" is the picture.
+    """Override the settings in `values`, and remove the overrides named in `reset`.
 
-    The setting "logo" itself stores only the picture's digest. The result is checked together with `configured`, the
-    settings from the configuration, before anything is stored.
+    The value passed for "logo" is the image, but the "logo" setting itself only stores the image's digest. Before
+    anything is stored, the result is validated together with `configured`, the settings from the configuration.
+
     Raises: InvalidField.
     """
-    # Enrolling takes this lock too, so nobody joins by the old rule afterwards.
+    # Sign-up takes this lock too, so no one can join under the old rules after this change.
     overcommit.lock_quotas()
     before = overrides()
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)
     if "logo" in values:
         after["logo"] = logo_digest(picture)
-    # New prices are in the currency that the drive has after this change.
+    # New prices are in the currency that the site uses after this change.
     if "tiers" in values:
         after["tiers_currency"] = after.get("currency", configured.currency)
     elif "tiers" in reset:

@@ -1,7 +1,7 @@
-"""Queue the notices that also go by SMS, and limit how many SMS leave within any 24 hours (a sliding window log).
+"""Queue the notifications that are also sent by SMS, and limit the number of SMS in any 24 hours.
 
-The job of an SMS names a notice in its account's list. Every attempt counts against the limits, because an attempt
-that got no answer may still cost money.
+The limit uses a sliding window log. Each SMS job refers to a notification in its account's list. Every attempt counts
+against the limits, because an attempt that gets no response may still cost money.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ GIVE_UP_US = 2 * DAY_US
 
 @dataclass(frozen=True)
 class Sms:
-    """An SMS that may be sent now."""
+    """An SMS that is ready to send."""
 
     account_id: str
     sealed_phone: str
@@ -47,7 +47,7 @@ class Sms:
 
 
 def subject_of(account_id: str, number: int) -> str:
-    """Return the subject of the job that sends the listed notice with this number."""
+    """Return the job subject for the SMS of the listed notification with this number."""
     return f"{account_id} {number}"
 
 
@@ -64,11 +64,11 @@ def is_any_due() -> bool:
 
 
 def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -> Sms | None:
-    """Begin an attempt at the next account's SMS. Return None if that SMS was postponed or dropped instead.
+    """Start an attempt to send the next account's SMS. Return None if it was postponed or dropped instead.
 
-    `limit_per_day` is the budget of all accounts together. `after_account_id` is the account that was served last, so
-    that accounts take turns. An SMS goes only to the number of a completed payment, and is dropped once its notice was
-    read.
+    `limit_per_day` is the budget for all accounts combined. `after_account_id` is the account that was served last, so
+    that accounts take turns. An SMS is only sent to the phone number of a completed payment, and is dropped once its
+    notification has been read.
     """
     named_locks.lock("sms")
     due = queue.next_due(SMS, after_account_id)
@@ -82,7 +82,7 @@ def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -
         queue.remove(SMS, attempt.subject)
         return None
     if listed.created_at < confirmed_now() - GIVE_UP_US:
-        # Nothing is broken if the SMS became too old while the drive was off, so the operator gets no warning.
+        # Don't warn the admin if the SMS expired while the server was off, because nothing is broken.
         reason = EXPIRED if uptime.since(listed.created_at) >= GIVE_UP_US else ""
         queue.give_up(SMS, attempt.subject, reason)
         return None
@@ -98,7 +98,7 @@ def done(sms: Sms) -> None:
 
 
 def longest_wait_us() -> int:
-    """Return the age of the oldest notice whose SMS has not left yet, or 0 if none waits."""
+    """Return the age of the oldest notification whose SMS hasn't been sent yet, or 0 if there is none."""
     subject = ListedNotice.account.concat(" ").concat(ListedNotice.number.cast("TEXT"))
     is_its_notice = (ListedNotice.account == Job.account_id) & (subject == Job.subject)
     query = Job.select(fn.MIN(ListedNotice.created_at)).join(ListedNotice, on=is_its_notice)
@@ -107,14 +107,17 @@ def longest_wait_us() -> int:
 
 
 def paid_phone(account_id: str) -> str:
-    """Return the sealed number of the last completed payment, or "". Anybody can begin one with a stranger's number."""
+    """Return the encrypted phone number of the last completed payment, or "".
+
+    Only completed payments count, because anyone can start a payment with someone else's number.
+    """
     is_paid = (Payment.account_id == account_id) & Payment.completed_at.is_null(False) & (Payment.sealed_phone != "")
     newest_first = Payment.select(Payment.sealed_phone).where(is_paid).order_by(Payment.created_at.desc())
     return str(newest_first.scalar() or "")
 
 
 def _count(account_id: str, limit_per_day: int) -> int:
-    """Count an SMS against the account's limit and the drive's, and return 0. Or return the microseconds to wait."""
+    """Count an SMS against the account and server limits and return 0, or return the microseconds to wait."""
     own_limit = [per_day(f"sms to {account_id}", PER_ACCOUNT_AND_DAY)]
     wait_us = max(rate_limits.wait(own_limit), _wait_for_budget_us(limit_per_day))
     if not wait_us:
@@ -124,7 +127,7 @@ def _count(account_id: str, limit_per_day: int) -> int:
 
 
 def _wait_for_budget_us(limit_per_day: int) -> int:
-    """Return how long it takes until fewer SMS than the limit are younger than a day."""
+    """Return the time until the number of SMS sent in the last 24 hours drops below the limit."""
     if not limit_per_day:
         return DAY_US
     SentSms.delete().where(SentSms.sent_at <= earliest_now() - DAY_US).execute()

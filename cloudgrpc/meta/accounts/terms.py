@@ -1,7 +1,7 @@
-"""Record which account accepted which version of the terms, and when.
+"""Record which version of the terms each account accepted, and when.
 
-The terms change with the settings, but a customer may ask for the exact words that they accepted. So the first
-acceptance of a version also stores its texts, among the site's settings.
+The terms change with the settings, but a customer may ask for the exact wording that they accepted. So the first time a
+version is accepted, its texts are also stored in the site settings.
 """
 
 import json
@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import now
 
 
 def accept(account_id: str, terms: Terms) -> None:
-    """Record that the account accepts these terms. A repeated call keeps the time of the first one."""
+    """Record that the account has accepted these terms. Accepting them again keeps the original time."""
     texts = json.dumps(terms._asdict())
     SiteSetting.insert(name=_setting_name(terms.version), value=texts).on_conflict_ignore().execute()
     Acceptance.insert(account=account_id, version=terms.version, accepted_at=now()).on_conflict_ignore().execute()
@@ -26,7 +26,7 @@ def is_accepted(account_id: str, versions: set[str]) -> bool:
 
 
 def accepted_by(account_id: str) -> list[dict[str, Any]]:
-    """Return each version that the account accepted, with its texts and the time of acceptance, the oldest first."""
+    """Return the versions that the account has accepted, oldest first, with their texts and acceptance times."""
     acceptances = Acceptance.select().where(Acceptance.account == account_id).order_by(Acceptance.accepted_at)
     accepted = []
     for acceptance in acceptances:

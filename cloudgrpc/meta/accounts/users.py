@@ -1,4 +1,4 @@
-"""List, search and describe accounts for operators."""
+"""List, search and describe accounts for admins."""
 
 from __future__ import annotations
 
@@ -26,31 +26,31 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.storage_use import Usage
 
-# A search reads this many accounts with one query.
+# Number of accounts read per query during a search.
 USERS_AT_ONCE = 1000
 
-# One query reads this many files, to find those outside the trash.
+# Number of files read per query when looking for files that aren't in the trash.
 FILES_AT_ONCE = 1000
 
-# At most this many files are read to find an account's newest ones.
+# Maximum number of files scanned to find an account's newest files.
 FILES_LOOKED_AT = 20_000
 
-# A place is the creation time and the ID of the last account on a page. The next page begins after it.
+# A pagination cursor: the creation time and ID of the last account on the previous page.
 Place = tuple[int, str]
 
-# This must be written exactly as in the partial index of files. Otherwise SQLite would read every entry.
+# Must match the condition of the partial index on files exactly, or SQLite will scan every entry.
 IS_FILE = SQL("kind = 'file'")
 
-# This is false for a removed account whose rows are still being deleted.
+# Excludes removed accounts whose rows are still being deleted.
 IS_NOT_REMOVED = Account.root_id != ""
 
 
 @dataclass(frozen=True)
 class User:
-    """An account as operators see it."""
+    """An account as shown to admins."""
 
     account: Account
-    # Files in the trash do not count.
+    # Excludes files in the trash.
     files: int
     sessions: int
     change_token: str
@@ -70,7 +70,7 @@ class Details:
 
 @dataclass(frozen=True)
 class Owner:
-    """An account's owner as a `tree.Person`, for functions that are made for signed-in people."""
+    """An account's owner as a `tree.Person`, for calling functions that expect a signed-in user."""
 
     account_id: str
     email: str
@@ -79,14 +79,14 @@ class Owner:
 
 
 def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Place | None]:
-    """Return a page of accounts, the newest first, and the `after` of the next page, or None at the end.
+    """Return a page of accounts, newest first, and the `after` value for the next page (None at the end).
 
-    `search` is text that the e-mail address or the name must contain, whatever its case and accents.
+    `search` is text that the email address or name must contain, ignoring case and accents.
     """
     wanted = fold(search)
     found = list[Account]()
     while len(found) <= limit:
-        # Compare in Python, because SQLite and PostgreSQL ignore upper and lower case in different ways.
+        # Compare in Python, because SQLite and PostgreSQL handle case-insensitive matching differently.
         batch = list(_newest_accounts(after).limit(USERS_AT_ONCE if wanted else limit + 1))
         if not batch:
             break
@@ -97,9 +97,9 @@ def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Plac
 
 
 def find(user: str) -> Account:
-    """Return the account with this ID, e-mail address or user name. Raises: UserUnknown."""
+    """Return the account with this ID, email address or username. Raises: UserUnknown."""
     wanted = tree.without_nul(user.strip())
-    # These are two queries, so that each can use an index.
+    # Use two separate queries so that each can use an index.
     for is_it in (Account.account_id == wanted, Account.email == expand_user_name(wanted).lower()):
         account = Account.get_or_none(IS_NOT_REMOVED & is_it)
         if account is not None:
@@ -108,13 +108,13 @@ def find(user: str) -> Account:
 
 
 def existing_addresses(addresses: Sequence[str]) -> set[str]:
-    """Return those of the addresses that have an account."""
+    """Return the email addresses in `addresses` that have an account."""
     query = Account.select(Account.email).where(IS_NOT_REMOVED, Account.email.in_(addresses))
     return {address for (address,) in rows(query)}
 
 
 def names_of_open_accounts(limit: int) -> dict[str, str]:
-    """Return the names of up to `limit` accounts that are neither closed nor disabled, by their addresses."""
+    """Map email addresses to names for up to `limit` accounts that are neither closed nor disabled."""
     is_open = IS_NOT_REMOVED & Account.closes_at.is_null() & Account.disabled_at.is_null()
     return dict(rows(Account.select(Account.email, Account.full_name).where(is_open).limit(limit)))
 
@@ -136,7 +136,7 @@ def change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
 
 
 def details(user: str, max_files: int, max_payments: int, max_events: int) -> Details:
-    """Return an account with its newest activity. `user` is its ID or e-mail address. Raises: UserUnknown."""
+    """Return an account with its recent activity. `user` is its ID or email address. Raises: UserUnknown."""
     account = find(user)
     account_id = account.account_id
     payments = Payment.select().where(Payment.account_id == account_id)
@@ -153,14 +153,14 @@ def details(user: str, max_files: int, max_payments: int, max_events: int) -> De
 def _newest_accounts(after: Place | None) -> Any:
     query = Account.select().where(IS_NOT_REMOVED)
     if after:
-        # `created_at <= …` is redundant, but only with it can the database use an index.
+        # The `created_at <= ...` condition is redundant, but the database needs it to use an index.
         earlier = (Account.created_at < after[0]) | (Account.account_id < after[1])
         query = query.where((Account.created_at <= after[0]) & earlier)
     return query.order_by(Account.created_at.desc(), Account.account_id.desc())
 
 
 def _users(accounts: Sequence[Account]) -> list[User]:
-    """Return these accounts, each with the number of its files outside the trash and of its active sessions."""
+    """Return these accounts with their counts of files (excluding the trash) and active sessions."""
     prefer_indexes()
     ids = [account.account_id for account in accounts]
     session_counts = dict[str, int]()
@@ -187,23 +187,23 @@ def _users(accounts: Sequence[Account]) -> list[User]:
 
 
 def _files_of(account_ids: Sequence[str]) -> dict[str, int]:
-    """Return the number of each account's files, with those in the trash."""
+    """Count each account's files, including those in the trash."""
     kept = DriveTotal.select(DriveTotal.account, DriveTotal.item_count).where(DriveTotal.account.in_(account_ids))
     return dict(rows(kept.where(DriveTotal.kind == totals.ENTRY, DriveTotal.name == "file")))
 
 
 def _trashed_files_of(account_ids: Sequence[str]) -> dict[str, int]:
-    """Count the files of each account that are in the trash."""
+    """Count each account's files in the trash."""
     found = tree.below(Entry.account.in_(account_ids) & Entry.trashed_at.is_null(False))
     counts = tree.entries_of(found, Entry.account, fn.COUNT(Entry.entry_id))
     return dict(rows(counts.where(found.c.kind == "file").group_by(Entry.account)))
 
 
 def _newest_files(account: Account, limit: int) -> list[File]:
-    """Return the files outside the trash whose content changed last.
+    """Return the most recently modified files that aren't in the trash.
 
-    Only a walk to the root shows whether a file is in the trash. So the newest files are checked in batches, and the
-    search stops after FILES_LOOKED_AT of them even if it has found too few.
+    The only way to tell whether a file is in the trash is to walk up to the root. So the newest files are checked in
+    batches, and the search stops after `FILES_LOOKED_AT` files even if it hasn't found enough.
     """
     ids: list[str] = []
     newest = (
@@ -222,7 +222,7 @@ def _newest_files(account: Account, limit: int) -> list[File]:
 
 
 def _live(entry_ids: Sequence[str], root_id: str) -> set[str]:
-    """Return the entries that are below the root folder, and therefore neither in the trash nor deleted."""
+    """Return the IDs of the entries that are under the root folder, and so are neither trashed nor deleted."""
     live: set[str] = set()
     for batch in tree.batches(entry_ids):
         first = Entry.select(Entry.entry_id, Entry.parent).where(Entry.entry_id.in_(batch))

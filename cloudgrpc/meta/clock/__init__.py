@@ -1,1 +1,1 @@
-"""Keep a wrong clock from deleting data, and moments from the future from holding anything back."""
+"""Stop an incorrect clock from causing data loss, and future timestamps from delaying anything."""

@@ -1,4 +1,4 @@
-"""Record the checks of the clock, its jumps and their confirmations."""
+"""Record clock checks, jumps and confirmations."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.clock.moments import Moments
 
-# An operator may take this long to confirm a time.
+# How long an admin has to confirm the displayed time.
 CONFIRMING_US = 10 * MINUTE_US
 
 
@@ -33,10 +33,10 @@ def _lock_clock() -> Any:
 
 
 def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Verdict]:
-    """Check the clock, and correct stored moments. `read` gets the database's time and reads the other clocks.
+    """Check the clock, and correct stored timestamps.
 
-    A jump makes the time unconfirmed, which suspends the deletions that depend on it. `moments` corrects the times in
-    other tables that a wrong clock has written.
+    `read` is called with the database's time and reads the other clocks. A jump marks the time as unconfirmed, which
+    suspends time-based deletions. `moments` corrects the timestamps that an incorrect clock wrote to other tables.
     """
     before = _lock()
     reading = read(now())
@@ -61,7 +61,10 @@ def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Ve
 
 
 def confirm(shown_at: int, operator: str, moments: Moments) -> None:
-    """Accept an operator's word that the time `shown_at` was right. Raises: ClockDiffers if the clock shows another."""
+    """Accept an admin's confirmation that the time `shown_at` was correct.
+
+    Raises: ClockDiffers if the clock shows a different time.
+    """
     state = _lock()
     if abs(state.seen_at - shown_at) > CONFIRMING_US:
         raise ClockDiffers(cluster=minute(state.seen_at), other=minute(shown_at))
@@ -72,7 +75,7 @@ def confirm(shown_at: int, operator: str, moments: Moments) -> None:
 
 def _lock() -> ClockState:
     if not _lock_clock():
-        # In a database of an earlier version, the heartbeats show when it was last in use.
+        # For a database from an earlier version, use the heartbeats to tell when it was last in use.
         seen_at = Node.select(fn.MAX(Node.last_heartbeat_at)).scalar() or now()
         Clock.insert(name=confirmed.ROW_NAME, **asdict(ClockState(seen_at))).on_conflict_ignore().execute()
         _lock_clock()
@@ -80,25 +83,25 @@ def _lock() -> ClockState:
 
 
 def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Moments) -> None:
-    """Adjust stored times after the clock has jumped ahead by `jump_us`.
+    """Adjust stored timestamps after the clock has jumped forward by `jump_us`.
 
-    If the clock ran behind before, the jump corrects it. Lifetimes that began meanwhile, such as those of sessions, are
-    then extended, so that they do not end early. `reading.elapsed_us` is None at a gateway's first check.
+    If the clock was behind, the jump is a correction. Lifetimes that started while it was behind, such as those of
+    sessions, are extended so that they don't expire early. `reading.elapsed_us` is None on a gateway's first check.
     """
-    # The heartbeats move with the clock, because no node was silent during the skipped time.
+    # Move the heartbeats forward with the clock, because the nodes weren't actually silent during the skipped time.
     if reading.elapsed_us is not None:
         heard_before = Node.is_online & (Node.last_heartbeat_at <= reading.now - jump_us + TOLERANCE_US)
         Node.update(last_heartbeat_at=Node.last_heartbeat_at + jump_us).where(heard_before).execute()
     if before.ahead_us < 0:
-        # The margin is needed, because the jumps happened at some time between two checks.
+        # Allow a margin, because each jump happened at an unknown time between two checks.
         margin_us = TOLERANCE_US + (reading.elapsed_us or 0)
         moments.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
 
 
 def _store(state: ClockState, moments: Moments) -> None:
-    """Store the clock's state, and bring back the stored times that lie too far ahead of it.
+    """Store the clock's state, and clamp stored timestamps that are too far in the future.
 
-    Dates that people were told are corrected only once it is confirmed that the clock had been ahead.
+    Dates that users have already been given are only corrected once the clock is confirmed to have been ahead.
     """
     moments.limit(state.seen_at, is_confirmed=state.is_confirmed)
     if state.is_confirmed and state.highest_at > state.seen_at + TOLERANCE_US:

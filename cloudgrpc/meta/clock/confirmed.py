@@ -1,4 +1,4 @@
-"""Tell the time to transactions that a wrong clock must not mislead."""
+"""Provide the current time to transactions that mustn't be misled by an incorrect clock."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def _state() -> Any:
 
 
 def state() -> ClockState:
-    """Return what is known about the clock. A gateway checks it before it does anything else."""
+    """Return the clock's known state. A gateway checks the clock before doing anything else."""
     stored = _state()
     if stored is None:
         return ClockState(now())
@@ -29,7 +29,7 @@ def state() -> ClockState:
 
 
 def defer_check(moment: int) -> bool:
-    """Note in memory a check that has found nothing. Return False if the caller must store it instead."""
+    """Record an uneventful clock check in memory. Return False if the caller must store it instead."""
     stored = _state() if liveness.is_deferring() else None
     return stored is not None and liveness.CLOCK_CHECK.defer(ROW_NAME, stored.seen_at, moment)
 
@@ -39,15 +39,16 @@ def is_confirmed() -> bool:
 
 
 def confirmed_now() -> int:
-    """Return the time by which data may be deleted. It is 0, when nothing was due yet, while the time is unconfirmed.
+    """Return the time to use when deciding whether data can be deleted.
 
-    A jump that no gateway has noticed yet does not count either.
+    While the time is unconfirmed, return 0 so that nothing is due. A jump that no gateway has noticed yet is also
+    ignored.
     """
     known = state()
     return known.checked(now()) if known.is_confirmed else 0
 
 
 def earliest_now() -> int:
-    """Return the time without unconfirmed jumps ahead. It keeps running while the time is unconfirmed."""
+    """Return the time, excluding unconfirmed forward jumps. It keeps advancing while the time is unconfirmed."""
     known = state()
     return known.checked(now()) - max(0, known.ahead_us)

@@ -1,8 +1,8 @@
-"""Keep timestamps that only show liveness in memory, and save them every few minutes (write-behind).
+"""Keep liveness timestamps in memory, and save them every few minutes (write-behind).
 
-Heartbeats, answers to probes and checks of the clock would otherwise wear out an SD card. Only the single gateway of an
-SQLite database defers them, because the gateways of PostgreSQL must see each other's. After a crash, the stored
-timestamps are a few minutes old, as if the gateway had stopped that much earlier.
+Otherwise heartbeats, probe responses and clock checks would wear out an SD card. Writes are only deferred with SQLite,
+which has a single gateway; gateways that share a PostgreSQL database need to see each other's timestamps. After a
+crash, the stored timestamps are a few minutes old, as if the gateway had stopped that much earlier.
 """
 
 from __future__ import annotations
@@ -17,23 +17,23 @@ from cloudgrpc.meta.nodes.models import Node
 
 SAVE_INTERVAL_S = 300.0
 
-# A stored timestamp never lags more than this. It must stay below `uptime.MIN_DOWNTIME_US`.
+# The furthest that a stored timestamp can lag behind. Must be less than `uptime.MIN_DOWNTIME_US`.
 MAX_LAG_US = 360_000_000
 
 
 @dataclass(frozen=True, eq=False)
 class Timestamp:
-    """A column whose updates may be deferred, and the primary key of its table."""
+    """A column whose updates can be deferred, and its table's primary key."""
 
     column: Any
     key: Any
 
     def latest(self, row_id: str, stored_at: int) -> int:
-        """Return the true value for a row in which `stored_at` was read."""
+        """Return a row's up-to-date value, given the `stored_at` value read from the database."""
         return self._span(row_id, stored_at)[1]
 
     def defer(self, row_id: str, stored_at: int, moment: int) -> bool:
-        """Note a new value in memory. Return False if the caller must write it instead."""
+        """Record a new value in memory. Return False if the caller must write it to the database instead."""
         first_at, latest_at = self._span(row_id, stored_at)
         if is_deferring() and latest_at <= moment <= stored_at + MAX_LAG_US:
             _spans()[self, row_id] = first_at, moment
@@ -51,14 +51,14 @@ HEARTBEAT = Timestamp(Node.last_heartbeat_at, Node.node_id)
 ANSWER = Timestamp(Node.answered_at, Node.node_id)
 CLOCK_CHECK = Timestamp(Clock.seen_at, Clock.name)
 
-# A span leads from the value that was stored when deferring began to the latest one. It applies only while the stored
-# value lies within it. So it outlasts a save that is rolled back, and yields to a restore or any later write.
+# A span runs from the value that was stored when deferring began to the latest value. It only applies while the stored
+# value is within it, so it survives a rolled-back save but is overridden by a restore or any later write.
 _Spans = dict[tuple[Timestamp, str], tuple[int, int]]
 _SPANS_BY_ENGINE: WeakKeyDictionary[object, _Spans] = WeakKeyDictionary()
 
 
 def begin_deferring() -> None:
-    """Defer timestamps from now on. No other gateway may use the open database."""
+    """Start deferring timestamp writes. No other gateway may be using the open database."""
     _SPANS_BY_ENGINE[DATABASE.obj] = {}
 
 
@@ -67,7 +67,7 @@ def is_deferring() -> bool:
 
 
 def save() -> None:
-    """Write all deferred timestamps. A transaction must call this before it compares them in SQL."""
+    """Write all deferred timestamps. A transaction must call this before comparing them in SQL."""
     for (timestamp, row_id), (first_at, latest_at) in _spans().items():
         column = timestamp.column
         update = column.model.update({column: latest_at})
@@ -75,7 +75,7 @@ def save() -> None:
 
 
 def forget() -> None:
-    """Drop the timestamps in memory, which a clock that was set back has left in the future."""
+    """Discard the in-memory timestamps, which are in the future after the clock has been set back."""
     _spans().clear()
 
 

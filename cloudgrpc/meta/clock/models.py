@@ -1,4 +1,4 @@
-"""Define the tables in which the gateways note jumps of the database's clock, and the times when they were off."""
+"""Database tables in which gateways record jumps in the database's clock, and their own downtime."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from cloudgrpc.meta.models import Table
 
 
 class Clock(Table):
-    """What the gateways know about the database's clock, in one row. `core.clock.ClockState` explains the columns."""
+    """A single row with the known state of the database's clock. See `core.clock.ClockState` for the columns."""
 
     name = TextField(primary_key=True)
     seen_at = BigIntegerField()
@@ -24,7 +24,7 @@ class Clock(Table):
 
 
 class Downtime(Table):
-    """A period in which no gateway ran, or which the clock skipped."""
+    """A period when no gateway was running, or that the clock skipped."""
 
     ended_at = BigIntegerField(primary_key=True)
     began_at = BigIntegerField()

@@ -1,49 +1,49 @@
-"""Correct stored moments that a wrong clock wrote.
+"""Correct stored timestamps that were written by an incorrect clock.
 
-A moment may lie no further ahead than its own rule allows. The comment at each limit says what a wrong moment would
-do. A test checks that this file names every column that holds a moment. These need no limit here:
+Each timestamp column has a limit on how far in the future it can be. The comment on each limit describes what an
+incorrect timestamp would cause. A test checks that this file mentions every timestamp column. These columns don't need
+a limit, because a future value has only the following effect:
 
-    Pace.due_at                 is ignored when it lies more than one burst ahead
-    Account.exported_at         is replaced by the next export when it lies ahead
-    Notice.created_at           delays giving up on a mail that cannot be sent
-    Copy.created_at             counts as old when it lies ahead, so it hides no missing copy
-    Chunk.created_at            counts as older than all backups when it lies after the chunk's last use
+    Pace.due_at                 is ignored if it is more than one burst ahead
+    Account.exported_at         is replaced by the next export
+    Notice.created_at           delays giving up on an email that can't be sent
+    Copy.created_at             counts as old, so it can't hide a missing copy
+    Chunk.created_at            counts as older than all backups if it is after the chunk's last use
     Event.at                    is shown as written, and the event is kept for `event_days` from then
-    Version.created_at          takes the place of one day or week among the extra versions
-    Entry.entered_at, Share.versions_since_at show members a file's versions only from that moment on
-    VacatedName.vacated_at      lets a save begin a new file, or continue the old one when the clock reaches it
-    FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, which its preview shows.
-    Link.reopened_at, AlbumMember.added_at make a rewind withhold more, which its preview shows, too.
+    Version.created_at          takes up one daily or weekly slot among the extra versions
+    Entry.entered_at, Share.versions_since_at hide a file's earlier versions from members
+    VacatedName.vacated_at      makes a save create a new file, or continue the old one once the clock reaches it
+    FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, as its preview shows
+    Link.reopened_at, AlbumMember.added_at make a rewind withhold more, as its preview also shows
     RewindHold.held_at          protects nothing until its hold ends
-    DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer.
-    Cluster.backup_made_at      changes which days are compared with Campay after a restore
-    Payment.completed_at        counts the revenue on another day
+    DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer
+    Cluster.backup_made_at      changes which days are reconciled with Campay after a restore
+    Payment.completed_at        attributes the revenue to a different day
     Payment.claimed_at          makes a renewal that was claimed in time look late
-    IncomingTransaction.created_at, IncomingReversal.created_at keep their rows for longer.
-    IncomingTransaction.occurred_at, IncomingReversal.latest_at come from the mobile network.
-    IncomingTransaction.changed_at dates the next change of its row after it
+    IncomingTransaction.created_at, IncomingReversal.created_at keep their rows for longer
+    IncomingTransaction.occurred_at, IncomingReversal.latest_at come from the mobile network
+    IncomingTransaction.changed_at causes the row's next change to be dated after it
     LastDelivery.delivered_at   is replaced by the next delivery
-    Payment.from_at, Payment.until_at are what the receipt said.
-    Plan.until_at, Plan.ended_at, Plan.settled_at are derived again at Plan.check_at.
-    ChangeLog.tried_at          makes the next trial due
-    ChangeLog.position_at, ChangeLog.behind_since_at are replaced by the next segment.
-    AbandonedTimeline.made_at, AbandonedTimeline.replayed_until_at repeat the times in the log on the nodes.
+    Payment.from_at, Payment.until_at record what the receipt said
+    Plan.until_at, Plan.ended_at, Plan.settled_at are recalculated at Plan.check_at
+    ChangeLog.tried_at          makes the next restore test due
+    ChangeLog.position_at, ChangeLog.behind_since_at are replaced by the next segment
+    AbandonedTimeline.made_at, AbandonedTimeline.replayed_until_at mirror the times in the log on the nodes
     Original.created_at         keeps its row for longer if the account has too many
     AccessKey.reminded_at       makes the next reminder due
     ConsoleSignOut.ended_at     keeps its row for longer
-    Revocation.recorded_at      keeps its row for longer, and the next change of its subject is dated after it
+    Revocation.recorded_at      keeps its row for longer, and its subject's next change is dated after it
+    Certificate.issued_at, Certificate.expires_at mirror the dates in the certificate
+    Clock.seen_at, Clock.lowest_at, Clock.highest_at are how gateways detect a jump
+    Downtime.began_at, Downtime.ended_at are deleted when the clock goes back
+    Link.last_used_at, AccessKey.last_used_at, MissingFile.refused_at are replaced on the next use
 
-    Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.
-    Clock.seen_at, Clock.lowest_at, Clock.highest_at are how the gateways notice a jump.
-    Downtime.began_at, Downtime.ended_at are deleted when the clock goes back.
-    Link.last_used_at, AccessKey.last_used_at, MissingFile.refused_at are replaced by the next use.
-
-Of these, it only matters whether they are set:
+For these columns, all that matters is whether they are set:
 
     Account.disabled_at, AdminKey.revoked_at, Certificate.revoked_at, Cluster.sealing_since_at, Entry.purged_at,
     Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at
 
-These are only shown, sorted and searched:
+These columns are only used for display, sorting and searching:
 
     Acceptance.accepted_at,
     Account.created_at, Account.last_login_at, AdminKey.created_at, Album.created_at, Cluster.created_at,
@@ -94,16 +94,16 @@ from cloudgrpc.meta.sharing.share_names import RESERVED_US
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.meta.webdav.models import DavLock
 
-# This tolerance is needed, because other transactions store moments while this one runs.
+# Tolerance for timestamps that other transactions store while this one is running.
 SLACK_US = 5_000_000
 
 
 @dataclass(frozen=True)
 class Spans:
-    """The longest time for which the gateway grants or postpones each thing."""
+    """The maximum duration of each lifetime or delay that the gateway sets."""
 
     lease_us: int
-    # Campay is asked about a payment again within this time.
+    # Maximum interval between Campay status checks for a payment.
     look_us: int
     invite_us: int
     session_us: int
@@ -116,7 +116,10 @@ class Spans:
 
 @dataclass(frozen=True, eq=False)
 class Limit:
-    """How far ahead a column may lie in some rows. A later moment becomes this limit, or the present if `ends`."""
+    """How far in the future a column can be, for the rows that match `rows`.
+
+    A later timestamp is clamped to this limit, or set to the current time if `ends` is true.
+    """
 
     column: Any
     span_us: int = 0
@@ -133,7 +136,10 @@ class Limit:
 
 @dataclass(frozen=True, eq=False)
 class JobsFromTheFuture(Limit):
-    """Make the jobs due at once that were added in the future, and so cannot have waited for a real reason."""
+    """A limit that makes jobs due immediately if their creation time is in the future.
+
+    Such jobs can't have been delayed for a real reason.
+    """
 
     def beyond(self, latest: Any) -> Any:
         # The condition on `due_at` lets the database use its index.
@@ -144,19 +150,19 @@ class JobsFromTheFuture(Limit):
 
 
 class Moments:
-    """Corrects stored moments. Call its methods inside a transaction."""
+    """Corrects stored timestamps. Call its methods inside a transaction."""
 
     def __init__(self, spans: Spans) -> None:
         self._waits = _waits(spans)
         self._lifetimes = _lifetimes(spans)
         self._closing = Limit(Account.closes_at, spans.closed_account_us)
-        # This runs every round and hardly ever finds anything, so it is one query.
+        # Use a single query, because this check is part of every run and rarely finds anything.
         self._exceeded = _exceeded([*self._waits, *self._lifetimes])
 
     def limit(self, now: int, *, is_confirmed: bool) -> None:
-        """Bring back the moments that lie too far ahead.
+        """Clamp the timestamps that are too far in the future.
 
-        Lifetimes need a confirmed time. A clock that runs behind would shorten them all.
+        Lifetimes are only clamped if the time is confirmed, because a clock that is behind would shorten them all.
         """
         limits = [*self._waits, *(self._lifetimes if is_confirmed else [])]
         for limit, is_exceeded in zip(limits, self._exceeded(now + SLACK_US)[0], strict=False):
@@ -164,10 +170,12 @@ class Moments:
                 limit.enforce(now)
 
     def limit_promised(self, now: int) -> None:
-        """Bring back the dates that people were told. Only a clock that was ahead justifies that, no new setting.
+        """Clamp the dates that users have already been given.
 
-        A share, link or key that was created in the future begins now and keeps its length: Share.created_at,
-        Share.until_at, Link.created_at, Link.until_at, AccessKey.created_at, AccessKey.until_at.
+        This is only justified if the clock was ahead, not if a setting has changed.
+
+        A share, link or key with a creation time in the future is moved to start now and keeps its duration:
+        Share.created_at, Share.until_at, Link.created_at, Link.until_at, AccessKey.created_at, AccessKey.until_at.
         """
         self._closing.enforce(now)
         for table in (Share, Link, AccessKey):
@@ -175,7 +183,7 @@ class Moments:
             table.update(until_at=table.until_at - table.created_at + now, created_at=now).where(early).execute()
 
     def postpone(self, first_at: int, last_at: int, by_us: int) -> None:
-        """Move lifetimes that began while the clock ran behind. They would otherwise be over when it is corrected."""
+        """Extend lifetimes that started while the clock was behind, so they don't expire when it is corrected."""
         for limit in (*self._lifetimes, self._closing):
             column = limit.column
             began_then = column.between(first_at + limit.span_us, last_at + limit.span_us) & limit.rows
@@ -183,17 +191,17 @@ class Moments:
 
 
 def _waits(spans: Spans) -> list[Limit]:
-    """Return the limits of moments whose early end loses nothing."""
+    """Return the limits for timestamps that can be brought forward without losing anything."""
     return [
         # All maintenance would stop.
         Limit(Lease.until_at, spans.lease_us, ends=True),
-        # The operator would be warned of an overload that is long over.
+        # The admin would be warned about an overload that ended long ago.
         Limit(OverloadWarning.until_at, spans.lease_us, ends=True),
         # The row would never be deleted.
         Limit(UsedChallenge.expires_at, USED_CHALLENGE_US),
         # A payment would stay open.
         Limit(Payment.look_at, spans.look_us, ends=True),
-        # An account would keep storage that has run out.
+        # An account would keep storage that has expired.
         Limit(Plan.check_at, DAY_US, ends=True),
         # A dead node would stay online.
         Limit(Node.last_heartbeat_at),
@@ -201,48 +209,48 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Node.answered_at),
         # Repair would be delayed.
         Limit(Node.offline_since_at),
-        # This moment would keep extra copies too long.
+        # Extra copies would be kept for too long.
         Limit(Node.absence_ended_at),
-        # This moment would delay the probation of a node without chunks.
+        # Probation would be delayed for a node that has no chunks.
         Limit(Node.distrusted_at),
         # Inventories would stop.
         Limit(Node.inventory_at),
-        # A range would not be counted again.
+        # A range wouldn't be recounted.
         Limit(AuditRange.counted_at),
         # Proofs would stop.
         Limit(Node.proved_at),
         # Scrubs would stop.
         Limit(Node.scrub_began_at),
-        # The setting `repair_delay_s` would have no effect.
+        # The `repair_delay_s` setting would have no effect.
         Limit(Cluster.repair_asked_at),
-        # The budget of mails would stay used up.
+        # The email budget would stay exhausted.
         Limit(MailedCode.sent_at),
-        # The budget of SMS would stay used up.
+        # The SMS budget would stay exhausted.
         Limit(SentSms.sent_at),
-        # A receipt, a preview or an abandoned rewind would wait until the clock reaches the wrong time.
+        # A receipt, a preview or an abandoned rewind would wait until the clock reached the incorrect time.
         JobsFromTheFuture(Job.created_at, rows=Job.kind.in_(list(jobs.KINDS)) & Job.lease_id.is_null()),
-        # An older job would be held back.
+        # An older job would be delayed.
         Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),
         # A dead gateway would keep its lease.
         Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),
-        # A warning would stay for too long.
+        # A warning would be shown for too long.
         Limit(Job.given_up_at, rows=queue.is_given_up()),
-        # The next two would hold back the mail about a mass change.
+        # These two would delay the email about a mass change.
         Limit(DeletingKey.began_at),
         Limit(DeletingKey.since_at),
-        # Versions would be kept too long.
+        # Versions would be kept for too long.
         Limit(DeletingKey.held_at),
         # The rewind could not be undone.
         Limit(Rewind.began_at),
         # A mass change would go unnoticed.
         Limit(DeletingKey.counts_from_at, DAY_US, ends=True),
-        # A hold would keep versions too long.
+        # A hold would keep versions for too long.
         Limit(RewindHold.until_at, 7 * DAY_US),
-        # A visitor could download for too long.
+        # A visitor could keep downloading for too long.
         Limit(LinkDownload.began_at),
         # A file would stay locked.
         Limit(DavLock.until_at, LONGEST_S * 1_000_000),
-        # This moment and the next four would keep a code or a token valid.
+        # These would keep a code or token valid for too long.
         Limit(OtpChallenge.expires_at, otp.VALID_US),
         Limit(OperatorLink.expires_at, operator_links.VALID_US),
         Limit(Session.pairing_expires_at, sessions.PAIRING_VALID_US),
@@ -253,13 +261,13 @@ def _waits(spans: Spans) -> list[Limit]:
 
 
 def _lifetimes(spans: Spans) -> list[Limit]:
-    """Return the limits of moments whose early end loses data, or that are records as well."""
+    """Return the limits for timestamps that could cause data loss if brought forward, or are also records."""
     # This matches all uploads, but lets the database use the index.
     uploads = Upload.state.in_(("open", "committed", "abandoned"))
     return [
         # A purchase would last longer.
         Limit(StorageGrant.granted_at, rows=StorageGrant.is_timed),
-        # The mail about a silent phone would be delayed.
+        # The email about a phone that has stopped backing up would be delayed.
         Limit(AccessKey.last_photo_at),
         # The next warning would be delayed.
         Limit(Countdown.stepped_at),
@@ -267,37 +275,37 @@ def _lifetimes(spans: Spans) -> list[Limit]:
         Limit(Countdown.seen_at),
         # The payment would count against the daily cap until then.
         Limit(IncomingTransaction.auto_confirmed_at),
-        # Later claims would raise no alert.
+        # Later claims wouldn't raise an alert.
         Limit(LastClaim.claimed_at),
         # The trash would be emptied late.
         Limit(Entry.trashed_at),
-        # An ended share would be listed too long.
+        # A share that has ended would be listed for too long.
         Limit(ShareName.ended_at),
-        # The name of an ended share would be freed late.
+        # The name of a share that has ended would be released late.
         Limit(ShareName.check_at, RESERVED_US),
-        # This moment and the next would delay the deletion of unused chunks.
+        # These two would delay the deletion of unused chunks.
         Limit(Chunk.unreferenced_at),
         Limit(Stray.first_seen_at),
-        # This moment and the next would keep a backup's chunks too long.
+        # These two would keep a backup's chunks for too long.
         Limit(Backup.began_at),
         Limit(Backup.made_at),
-        # No further moment of the change log would be kept to go back to.
+        # No new restore points would be kept from the change log.
         Limit(NodeBackup.began_at),
-        # This moment and the next would keep erased data in the backups on the nodes too long.
+        # These two would keep erased data in the backups on the nodes for too long.
         Limit(NodeBackup.erased_at),
         Limit(ChangeLog.created_at),
-        # An abandoned timeline would keep erased data on the nodes too long.
+        # An abandoned timeline would keep erased data on the nodes for too long.
         Limit(AbandonedTimeline.expires_at, spans.grace_us),
-        # A restored drive would keep waiting for its nodes.
+        # A restored cluster would keep waiting for its nodes.
         Limit(Cluster.restored_at),
-        # This moment and the next would delay a scrub.
+        # These two would delay a scrub.
         Limit(Node.registered_at),
         Limit(Node.scrubbed_at),
         # Later uses of the key would be hidden.
         Limit(AdminKey.last_used_at),
-        # The search at Campay would cover the wrong days.
+        # The Campay search would cover the wrong days.
         Limit(Payment.created_at, rows=Payment.look_at.is_null(False)),
-        # A session would end late.
+        # A session would expire late.
         Limit(Session.expires_at, spans.session_us, Session.renewal_us == 0),
         Limit(Session.expires_at, spans.lasting_session_us, Session.renewal_us.between(1, spans.lasting_session_us)),
         Limit(

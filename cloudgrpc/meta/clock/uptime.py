@@ -1,4 +1,4 @@
-"""Measure ages in the time in which the drive ran, so that a machine that was switched off raises no alarm."""
+"""Measure ages in server uptime, so that switching the machine off doesn't trigger alerts."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from cloudgrpc.meta.db import now
 # A shorter pause, such as a restart, counts as uptime.
 MIN_DOWNTIME_US = 10 * MINUTE_US
 
-# This many periods are kept, which covers a year for a machine that is off every night.
+# Enough downtime periods to cover a year for a machine that is switched off every night.
 MAX_PERIODS = 400
 
 
 def note(seen_at: int, reading: Reading) -> None:
-    """Record the time since the last check of the clock, at `seen_at`, as far as no gateway ran in it."""
+    """Record any downtime since the last clock check, which was at `seen_at`."""
     if reading.now < seen_at - TOLERANCE_US:
         Downtime.delete().where(Downtime.ended_at > reading.now).execute()
-    # A running gateway knows how much time has really passed. The clock has skipped the rest.
+    # A running gateway knows how much time has really elapsed. The rest was skipped by the clock.
     began_at = seen_at + (reading.elapsed_us or 0)
     if reading.now - began_at >= MIN_DOWNTIME_US:
         Downtime.insert(began_at=began_at, ended_at=reading.now).on_conflict_ignore().execute()
@@ -31,13 +31,13 @@ def note(seen_at: int, reading: Reading) -> None:
 
 
 def since(moment: int) -> int:
-    """Return for how many microseconds the drive has run since a moment."""
+    """Return the server's uptime since `moment`, in microseconds."""
     off_us = sum(ended_at - max(began_at, moment) for began_at, ended_at in _ended_after(moment))
     return now() - moment - off_us
 
 
 def before(moment: int, span_us: int) -> int:
-    """Return the time from which the drive ran for `span_us` until `moment`."""
+    """Return the time that is `span_us` of uptime before `moment`."""
     earlier_at = moment - span_us
     for began_at, ended_at in _ended_after(0):
         if earlier_at < ended_at <= moment:

@@ -1,1 +1,1 @@
-"""Backup, restore, inspection and reset of the database, and its copy to PostgreSQL."""
+"""Back up, restore, inspect and reset the database, and copy it to PostgreSQL."""

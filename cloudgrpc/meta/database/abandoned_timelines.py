@@ -1,6 +1,6 @@
-"""Record the timelines on the nodes that this database doesn't follow, and when each of them expires.
+"""Track the timelines on the nodes that this database doesn't follow, and when each one expires.
 
-Nothing expires while the server is read-only, because the admin may still choose that timeline.
+Timelines don't expire while the server is read-only, because the admin may still choose to restore one.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def including(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> Abandon
 
 
 def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
-    """Record a timeline. It replaces the rows for its own earlier parts, which other nodes may have shown before."""
+    """Record a timeline, replacing any rows for earlier parts of it that were found on other nodes."""
     earlier = [row for row in newest_first() if divergence.point.includes(point_of(row))]
     AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
     AbandonedTimeline.create(
@@ -62,7 +62,7 @@ def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = N
 
 
 def note_replayed(position: str, restore_name: str) -> None:
-    """Record that all of a timeline was replayed. Its newest restore point changes when a late node fills a gap."""
+    """Mark a timeline as fully replayed. Its newest restore point can change if a late node fills a gap."""
     change = AbandonedTimeline.update(
         is_replayed=True, replayed_until_at=AbandonedTimeline.made_at, restore_name=restore_name
     )
@@ -80,14 +80,17 @@ def undecided() -> list[AbandonedTimeline]:
 
 
 def alternative() -> AbandonedTimeline | None:
-    """Return the timeline that the admin of a read-only server can restore in place of its database."""
+    """Return the timeline that the admin of a read-only server can restore instead of the current database."""
     return next((row for row in undecided() if row.restore_name and (row.is_reported or _is_newer(row))), None)
 
 
 def _is_newer(row: AbandonedTimeline) -> bool:
-    """Return whether a timeline outranks the database. A recovery also finds those that were abandoned before it."""
+    """Return whether a timeline is newer than the database.
+
+    A recovery also finds timelines that were abandoned earlier.
+    """
     generation = Cluster.get().generation
-    # The files of 0.6.0 have neither a writer nor a generation.
+    # Files from 0.6.0 have no writer or generation.
     if point_of(row).writer and row.generation != generation:
         return bool(row.generation > generation)
     return bool(row.position > max(change_log.history_of(change_log.state()).values()))
@@ -98,7 +101,7 @@ def report_undecided() -> None:
 
 
 def start_expiry(grace_us: int, hold_id: str) -> None:
-    """Abandon the undecided timelines, because the server accepts writes again. `hold_id` protects their chunks."""
+    """Abandon the undecided timelines now that the server accepts writes. `hold_id` protects their chunks."""
     expires_at = now() + grace_us
     for row in undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
@@ -117,7 +120,7 @@ def expired_positions() -> set[str]:
 def end_reports() -> bool:
     """Stop warning about expired timelines, and return whether there were any.
 
-    Their rows stay as long as revocations do, so that a node that was offline doesn't give them a new lease of life.
+    Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
     """
     AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.oldest_kept_at()).execute()
     is_over = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
@@ -134,9 +137,10 @@ def intact_names() -> list[str]:
 
 
 def deletable_before(grace_us: int) -> int:
-    """Return the time before which a chunk must have become unused to be deleted.
+    """Return the cutoff time: only chunks that became unused before it may be deleted.
 
-    A chunk that became unused after an abandoned timeline ended may be part of it, so it stays until that expires.
+    A chunk that became unused after an abandoned timeline ended may belong to that timeline, so it's kept until the
+    timeline expires.
     """
     moment = confirmed_now()
     held_since_at = _earliest_end(moment)

@@ -1,4 +1,4 @@
-"""Write a backup of the metadata into a file, in the format of core.database.backup_format."""
+"""Write a metadata backup to a file, in the format defined by `core.database.backup_format`."""
 
 from __future__ import annotations
 
@@ -44,16 +44,19 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import BinaryIO
 
-# Rows are read in batches of this size, to bound memory.
+# The number of rows to read at a time, to limit memory use.
 BATCH = 2_000
 
-# These tables are not backed up. A restore must not bring back sessions, sign-in codes, join codes, leases and rate
-# limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
-# thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
-# Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
-# A countdown to a deletion begins again, because the owner may have paid since.
-# A restore abandons unfinished uploads and rewinds, so tails are of no use. All totals are counted again.
-# Locks, the warning of an overload and used challenges matter only for minutes.
+# Tables that aren't backed up, and why.
+#
+# A restore must not bring back sessions, sign-in codes, join codes, leases or rate limits. Strays (unknown files on
+# nodes) are found again by each node's next inventory. Thumbnails would make up most of a backup, and browsers
+# regenerate them. Information about the clock and other backups would be out of date. Queued emails would be sent
+# twice. An access key may have been stolen and revoked since the backup. Deletion countdowns start again, because the
+# owner may have paid in the meantime.
+#
+# A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
+# overload warning and used challenges only matter for a few minutes.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
     {
         Pace,
@@ -98,28 +101,28 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
-# A backup on the nodes also has the keys, because the change log beside it says which of them have ended.
+# Backups on the nodes also include access keys and passkeys, because the change log stored with them records which ones
+# have been revoked.
 WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]
-# Only the last backup before a move has these, too. Nothing can outdate them there.
+# Extra tables that are only included in the final backup before a move, where they can't become out of date.
 MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice, ListedNotice, Rewind, RewindHold]
 
-# These migrations change only tables in LEFT_OUT. Files don't name them, so that the release before them can still read
-# the backups and replay the change log after `upgrade --back`.
+# Migrations that only change tables in `LEFT_OUT`. They aren't listed in backup files, so that the previous release can
+# still read the backups and replay the change log after `upgrade --back`.
 STEPS_LEFT_OUT = frozenset({"0022_timelines"})
 
 
 @dataclass(frozen=True)
 class Made:
     made_at: int
-    # This counts the rows of each table.
+    # The number of rows in each table.
     rows: dict[str, int]
-    # This is the size of the file.
     size_bytes: int
 
 
 @dataclass(frozen=True)
 class Section:
-    """The rows that a file has under one table name. `query` selects exactly `fields`, in this order."""
+    """The rows stored under one table name in a file. `query` must select exactly `fields`, in order."""
 
     name: str
     fields: list[Any]
@@ -127,10 +130,12 @@ class Section:
 
 
 def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> Made:
-    """Write a snapshot of all tables in KEPT to the file, whose earlier content is lost.
+    """Write a snapshot of all tables in `KEPT` to the file, overwriting its contents.
 
-    Call this in a read transaction. `program` is the running version of CloudGrpc. `with_keys`: include the
-    access keys. `is_last`: include MOVED. Raises: OSError.
+    Call this in a read transaction. `program` is the running CloudGrpc version. `with_keys` adds the access keys, and
+    `is_last` adds the tables in `MOVED`.
+
+    Raises: OSError.
     """
     tables = WITH_KEYS if with_keys else KEPT
     if is_last:
@@ -140,9 +145,9 @@ def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: boo
 
 
 def write_rows(file: BinaryIO, program: str, sections: list[Section], steps: list[str]) -> Made:
-    """Do as `write`, with the rows of these sections. A reader must know the migrations in `steps`."""
+    """Write the given sections, like `write`. `steps` lists the migrations that a reader must know."""
     lift_timeouts()
-    # After a lost connection, this function is called again with the same file.
+    # If the connection is lost, this function is retried with the same file.
     file.seek(0)
     file.truncate()
     counts = dict[str, int]()
@@ -185,10 +190,10 @@ def _rows(section: Section) -> Iterator[list[Any]]:
 
 
 def _query(table: type[Table]) -> Any:
-    """Return the query for all rows of a table, in an order in which a restore can insert them."""
+    """Return a query for all rows of a table, in an order that a restore can insert them in."""
     if table is not Entry:
         return table.select()
-    # Folders come before their contents, so that a restore can insert the rows in this order.
+    # Folders must be inserted before their contents.
     everything = below(Entry.parent.is_null())
     return (
         Entry.select()
@@ -199,7 +204,7 @@ def _query(table: type[Table]) -> Any:
 
 
 def _fetched(query: Any) -> Iterator[list[Any]]:
-    """Yield the rows of a query in batches. Without a server-side cursor, psycopg2 would load all rows at once."""
+    """Yield a query's rows in batches. Without a server-side cursor, psycopg2 would load them all at once."""
     sql, values = query.sql()
     if not is_postgres():
         cursor = DATABASE.execute_sql(sql, values)
@@ -213,7 +218,7 @@ def _fetched(query: Any) -> Iterator[list[Any]]:
 
 
 def _with_booleans(row: tuple[Any, ...], booleans: list[int]) -> list[Any]:
-    """Turn SQLite's numbers 0 and 1 into false and true at these places of a row."""
+    """Convert SQLite's 0 and 1 to False and True in the given columns of a row."""
     values = list(row)
     for index in booleans:
         if values[index] is not None:

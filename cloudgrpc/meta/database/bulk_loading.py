@@ -1,7 +1,7 @@
-"""Load the rows of a backup in bulk: insert them first, and build the indexes of the large tables afterwards.
+"""Bulk load a backup by inserting the rows first and building the large tables' indexes afterwards.
 
-IDs are random, so each row that goes into a live index touches another page. Building an index from sorted keys is
-several times faster. Both engines can roll back schema changes, so a failure or a crash brings the indexes back.
+IDs are random, so each row inserted into a live index touches a different page. Building an index from sorted keys is
+several times faster. Both engines can roll back schema changes, so the indexes come back after a failure or crash.
 """
 
 # ruff: noqa: S608 - the caller has checked all names against the models
@@ -34,19 +34,19 @@ if TYPE_CHECKING:
 # The tables that grow with the number of files.
 LARGE_TABLES: tuple[type[Table], ...] = (Entry, Version, Chunk, Extent, Copy, Media)
 
-# These have several rows for each file. The others keep their order, because folders must come before their contents,
-# and a folder's files are later read together.
+# Tables with several rows per file, which are sorted before they're inserted. The other tables keep their order,
+# because folders must come before their contents, and the files in a folder are later read together.
 SORTED_TABLES: frozenset[type[Table]] = frozenset({Chunk, Extent, Copy})
 
-# SQLite sorts in runs of the cache's size, and small runs are faster. A small cache also pushes out changed pages,
-# which would otherwise leave no room for the pages that later queries read.
+# SQLite sorts in cache-sized runs, and small runs are faster. A small cache also evicts dirty pages, which would
+# otherwise leave no space for the pages that later queries read.
 SORTING_CACHE_KIB = 4_000
 
-# One INSERT with many rows is faster than one for each row. This stays far below SQLite's limit of 32,766 parameters.
+# A multi-row INSERT is faster than one INSERT per row. This stays well below SQLite's limit of 32,766 parameters.
 ROWS_PER_INSERT = 100
 
-# A table's secondary indexes, and its insert triggers for change tokens and totals. A backup already includes the
-# change tokens, and a restore counts the totals again.
+# Selects a table's secondary indexes, and its insert triggers for change tokens and totals. The triggers aren't needed
+# because backups already include the change tokens, and a restore recalculates the totals.
 SQLITE_POSTPONED = """
     SELECT type, name, sql FROM sqlite_master WHERE tbl_name = ? AND sql IS NOT NULL
     AND (type = 'index' OR name IN ('note_' || tbl_name || '_insert', 'total_' || tbl_name || '_insert'))
@@ -55,17 +55,21 @@ SQLITE_POSTPONED = """
 
 class Loader(Protocol):
     def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
-        """Insert rows after those that they refer to. `keeps_existing` skips rows that are already in a small table."""
+        """Insert rows, which must come after the rows they reference.
+
+        For small tables, `keeps_existing` skips rows that already exist.
+        """
 
     def finish(self) -> None:
-        """Insert any buffered rows, and put back what was dropped for the load."""
+        """Insert any buffered rows, and recreate everything that was dropped for the load."""
 
 
 @contextmanager
 def loading() -> Iterator[Loader]:
-    """Yield a loader for the current transaction, which must be rolled back if this raises an exception.
+    """Yield a loader for the current transaction. The caller must roll back if an exception is raised.
 
-    The large tables can only be queried after the block. Their constraints may be checked as late as its end.
+    Don't query the large tables until the block exits. Their constraints may not be checked until then.
+
     Raises: peewee.IntegrityError, peewee.DataError.
     """
     require_temp_files()
@@ -83,9 +87,9 @@ class _SqliteLoader:
     """
 
     def __init__(self) -> None:
-        # The table and the columns of the rows in `temp.unsorted`.
+        # The table and columns of the rows in `temp.unsorted`.
         self._buffered: tuple[type[Table], list[str]] | None = None
-        # Some builds would overwrite each dropped page with zeros, although the file is about to be deleted.
+        # Some SQLite builds would overwrite every freed page with zeros, even though the file is about to be deleted.
         DATABASE.execute_sql("PRAGMA temp.secure_delete = OFF")
         self._postponed: list[str] = []
         for table in LARGE_TABLES:
@@ -146,13 +150,13 @@ class _SqliteLoader:
 
 
 class _PostgresLoader:
-    """Uses COPY, and checks each foreign key of the large tables with one join instead of a lookup for each row.
+    """Uses COPY, and checks each foreign key of the large tables with one join instead of a lookup per row.
 
     Other sessions can't read the large tables until the transaction ends.
     """
 
     def __init__(self) -> None:
-        # Dropping a foreign key also locks the table that it refers to, and the status needs accounts and nodes.
+        # Dropping a foreign key also locks the referenced table, and the status check needs to read accounts and nodes.
         self._postponed = copy_target.drop_indexes_and_foreign_keys(
             [name_of(table) for table in LARGE_TABLES], keep_references_to=[name_of(Account), name_of(Node)]
         )

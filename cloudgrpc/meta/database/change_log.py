@@ -1,8 +1,8 @@
-"""Record how far the change log has come, and begin a new chain when the old one cannot go on.
+"""Track the change log's position, and start a new chain when the current one can't be continued.
 
-The position lies in the same database as the marks, and both change in one transaction. So they still agree after a
-crash, and on a standby that lacks the last commits. A gateway advances the position only from the one that its snapshot
-saw (compare and swap), so any gateway may write a segment.
+The position is stored in the same database as the change marks, and both are updated in one transaction. This keeps
+them consistent after a crash, and on a standby that is missing the latest commits. A gateway only advances the position
+if it still matches the one in its snapshot (compare-and-swap), so any gateway can write a segment.
 """
 
 from __future__ import annotations
@@ -33,19 +33,19 @@ WRITER_DIGITS = 8
 
 @dataclass
 class Writer:
-    """A process's identity in the history of the log, and the last name that it was given. Both start empty."""
+    """A process's ID in the log history, and the last name assigned to it. Both are initially empty."""
 
     writer_id: str = ""
     last_name: str = ""
 
 
 def state() -> ChangeLog:
-    """Return the log's row, or an unsaved one with the defaults in a database that has none yet."""
+    """Return the `ChangeLog` row, or an unsaved row with default values if there isn't one yet."""
     return _state() or ChangeLog(created_at=now(), behind_since_at=now())
 
 
 def locked_state() -> ChangeLog:
-    """Return the log's row, and keep other gateways from changing it or the series of backups."""
+    """Return the `ChangeLog` row, locking it and the backup series against changes by other gateways."""
     named_locks.lock("node backups")
     return _state() or ChangeLog.create(created_at=now(), behind_since_at=now())
 
@@ -56,14 +56,14 @@ def _state() -> Any:
 
 
 def set_marking(*, is_on: bool) -> None:
-    """Create or drop the triggers. If they were not all in place, changes may be unmarked, and so the chain ends."""
+    """Create or drop the triggers. If any were missing, changes may have been missed, so end the chain."""
     wanted = change_triggers.statements() if is_on else {}
     triggers_id = blake3(json.dumps([wanted, schema.steps()]).encode()).hexdigest() if is_on else ""
 
     def is_in_place(log: ChangeLog) -> bool:
         return log.triggers_id == triggers_id and schema.marking_triggers().keys() == wanted.keys()
 
-    # The usual start writes nothing. The second look is for a gateway that has started at the same time.
+    # A normal startup writes nothing. Check again under the lock in case another gateway is starting concurrently.
     if is_in_place(state()) or is_in_place(locked_state()):
         return
     lift_timeouts()
@@ -75,22 +75,22 @@ def set_marking(*, is_on: bool) -> None:
 
 
 def end_chain() -> None:
-    """Write no further segment until a whole backup begins a new chain. That backup makes the marks needless."""
+    """Stop writing segments until a full backup starts a new chain. That backup makes the marks redundant."""
     log = locked_state()
     ChangeLog.update(position="", chain_start="", takers="{}", behind_since_at=log.behind_since_at or now()).execute()
     change_marks.forget_all()
-    # Nobody knows any more whether the changes since the last segment include a deletion.
+    # We can no longer tell whether the changes since the last segment include a deletion, so assume they do.
     _note_erasure()
 
 
 def begin_after_restore() -> None:
-    """End the chain, and count all that the nodes hold as older than this database's series."""
+    """End the chain, and treat everything on the nodes as older than this database's backup series."""
     end_chain()
     ChangeLog.update(created_at=now(), first_name="", failure="").execute()
 
 
 def position_for_backup(name: str) -> str:
-    """Return the position from which the log follows this new backup, or "" if changes are not marked."""
+    """Return the position where the log continues from a new backup, or "" if changes aren't being tracked."""
     log = locked_state()
     if log.position or not log.triggers_id:
         return str(log.position)
@@ -103,24 +103,26 @@ def history_of(log: ChangeLog) -> History:
     if log.history:
         history: History = json.loads(log.history)
         return history
-    # Earlier releases kept no history, and those before 0.6.0 recorded names only with their backups.
+    # Earlier releases kept no history, and releases before 0.6.0 only recorded names with their backups.
     last_name = max(log.last_name, NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or "")
-    # Without any name, the database is new, or was restored by one of them. All that is older leads up to it.
+    # If there's no name at all, the database is new or was restored by an earlier release. Treat everything older as
+    # leading up to it.
     return {ANY_WRITER: last_name or next_name("", log.created_at // SECOND_US, "")}
 
 
 def adopt_history(point: LogPoint | None, made_at: int) -> None:
-    """Continue the history of a restored point. A backup file has none, so everything older than it counts."""
+    """Continue a restored point's history. A backup file has no history, so include everything older than it."""
     history = point.history if point else {ANY_WRITER: next_name("", min(made_at, now()) // SECOND_US, "")}
     ChangeLog.update(history=json.dumps(history)).execute()
 
 
 def new_point(writer: Writer | None = None, after: str = "") -> LogPoint:
-    """Give a writer a name for a backup or a position that is greater than all earlier ones, and than `after`."""
+    """Assign a writer a new backup or position name that sorts after `after` and all earlier names."""
     log = locked_state()
     writer = writer or Writer()
     history = history_of(log)
-    # A database that lacks the writer's last name has gone back. The same ID would hide the names that it has lost.
+    # If the database doesn't have the writer's last name, it was rolled back. Reusing the writer ID would hide the fact
+    # that names were lost.
     if not writer.writer_id or history.get(writer.writer_id, "") < writer.last_name:
         writer.writer_id = new_id()[:WRITER_DIGITS]
     name = next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())
@@ -141,7 +143,7 @@ def note_failure(reason: str) -> None:
 
 
 def advance(written: Written, position: str, node_ids: Collection[str]) -> bool:
-    """Record that these nodes have a segment. Return False if the log has gone on without it meanwhile."""
+    """Record that the given nodes have stored a segment. Return False if the log has moved on without it."""
     log = locked_state()
     if log.position != written.start:
         return False
@@ -161,12 +163,12 @@ def advance(written: Written, position: str, node_ids: Collection[str]) -> bool:
 
 
 def takers_since(log: ChangeLog, position: str) -> set[str]:
-    """Return the nodes that have every segment from this position on."""
+    """Return the nodes that have every segment from `position` onwards."""
     return {node_id for node_id, since in json.loads(log.takers).items() if since <= position}
 
 
 def note_caught_up(node_ids: Collection[str], start: str, end: str) -> None:
-    """Record that these nodes have the log between two positions. That counts if they lack no later segment."""
+    """Record that the given nodes have the log from `start` to `end`, unless they're missing a later segment."""
     log = locked_state()
     complete = set(node_ids) if log.position == end else takers_since(log, end) & set(node_ids)
     takers = json.loads(log.takers) | dict.fromkeys(complete, start)
@@ -174,7 +176,10 @@ def note_caught_up(node_ids: Collection[str], start: str, end: str) -> None:
 
 
 def bound_marks(max_marks: int) -> int:
-    """Drop repeated marks, and return how many are left. With too many, end the chain: a backup then costs no more."""
+    """Delete duplicate marks and return how many marks remain.
+
+    If there are more than `max_marks`, end the chain, because a full backup is then no more expensive than a segment.
+    """
     if not locked_state().position:
         change_marks.forget_all()
     change_marks.deduplicate()

@@ -1,7 +1,7 @@
-"""Read the marked rows into a segment of the change log, and delete the marks that the nodes no longer need.
+"""Write the marked rows to a change log segment, and delete the marks that are no longer needed.
 
-One snapshot reads the marks and the present values of their rows, and exactly those marks are deleted afterwards. A
-transaction that commits later brings its own marks, so this needs no order of commits.
+The marks and the current values of their rows are read in one snapshot, and only those marks are deleted afterwards. A
+transaction that commits later adds its own marks, so the commit order doesn't matter.
 """
 
 from __future__ import annotations
@@ -26,13 +26,14 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.models import Table
 
-# The loss of a row of these tables is a permanent deletion, which must also leave the backups in time.
+# Removing a row from these tables is a permanent deletion, so the data must also be removed from the backups within the
+# retention period.
 ERASABLE_TABLES = ("account", "entry")
 
 
 @dataclass(frozen=True)
 class Written:
-    """A segment in a file. It follows the position `start`, and covers the marks in `id_ranges`, with both ends."""
+    """A segment written to a file. It starts at `start` and covers the marks in `id_ranges` (inclusive)."""
 
     made: backup.Made
     start: str
@@ -56,13 +57,14 @@ def count() -> Any:
 def write_segment(file: BinaryIO, program: str) -> Written:
     """Write all marked rows to the file. Call this in a read transaction. Raises: OSError."""
     lift_timeouts()
-    # PostgreSQL keeps this reading as the segment's time. A later one would claim changes that the snapshot lacks.
+    # Read the clock first, since PostgreSQL reuses this value as the segment's time. A later time would imply that the
+    # segment has changes that aren't in the snapshot.
     now()
     start = ChangeLog.get().position
     id_ranges = _id_ranges()
     marked_names = set(ChangeMark.select(ChangeMark.table_name).distinct().scalars())
     marked_tables = [table for table in backup.WITH_KEYS if backup.name_of(table) in marked_names]
-    # The statistics of the marks are never current, so PostgreSQL might read a whole table for three rows.
+    # The statistics for the marks table are always stale, so PostgreSQL might scan a whole table to find three rows.
     prefer_indexes()
     sections = [section for table in marked_tables for section in _sections(table)]
     return Written(backup.write_rows(file, program, sections, schema.steps()), start, id_ranges)
@@ -80,7 +82,10 @@ def forget_all() -> None:
 
 
 def deduplicate() -> None:
-    """Keep only the last urgent and the last quiet mark of each row. A snapshot that sees it has seen the others."""
+    """Keep only the last urgent mark and the last non-urgent mark for each row.
+
+    Any snapshot that sees the last mark has also seen the earlier ones.
+    """
     lift_timeouts()
     same_row = [ChangeMark.table_name, ChangeMark.is_urgent, *KEY_FIELDS]
     last_id = fn.MAX(ChangeMark.mark_id).over(partition_by=same_row)
@@ -90,7 +95,7 @@ def deduplicate() -> None:
 
 
 def _id_ranges() -> list[tuple[int, int]]:
-    """Return the runs of consecutive IDs (gaps and islands). A gap may belong to a transaction that is still open."""
+    """Return the ranges of consecutive IDs (gaps and islands). A gap may belong to an open transaction."""
     island = ChangeMark.mark_id - fn.ROW_NUMBER().over(order_by=[ChangeMark.mark_id])
     marks = ChangeMark.select(ChangeMark.mark_id, island.alias("island")).alias("marks")
     ranges = Select([marks], [fn.MIN(marks.c.mark_id), fn.MAX(marks.c.mark_id)]).group_by(marks.c.island)
@@ -98,7 +103,7 @@ def _id_ranges() -> list[tuple[int, int]]:
 
 
 def _sections(table: type[Table]) -> list[backup.Section]:
-    """Return the section with the keys of a table's removed rows, and the one with its other marked rows."""
+    """Return two sections for a table: the keys of its deleted rows, and its other marked rows."""
     name = backup.name_of(table)
     key = key_of(table)
     typed_key = [
@@ -109,7 +114,7 @@ def _sections(table: type[Table]) -> list[backup.Section]:
     marked_key = [getattr(marked.c, field.column_name) for field in key]
     is_marked_row = reduce(operator.and_, map(operator.eq, key, marked_key))
 
-    # A cross join makes SQLite begin with the marks.
+    # The cross join forces SQLite to read the marks first.
     present: Any = Select([marked], fields_of(table)).join(table, JOIN.CROSS).where(is_marked_row)
     removed: Any = Select([marked], marked_key).where(~fn.EXISTS(table.select(SQL("1")).where(is_marked_row)))
     return [

@@ -1,7 +1,8 @@
-"""Generate the triggers that mark each changed row for the change log (trigger-based change data capture).
+"""Generate the triggers that mark changed rows for the change log (trigger-based change data capture).
 
-They follow from the models, so no feature announces its changes, and a new table is covered unless `backup.LEFT_OUT`
-names it. A mark is only ever appended, so it makes no transaction wait for another.
+The triggers are derived from the models, so features don't need to report their own changes, and a new table is covered
+automatically unless it's listed in `backup.LEFT_OUT`. Marks are append-only, so they never make one transaction wait
+for another.
 """
 
 from __future__ import annotations
@@ -25,8 +26,8 @@ from cloudgrpc.meta.webdav.models import DavLock
 
 KEY_FIELDS: tuple[Any, ...] = (ChangeMark.key_1, ChangeMark.key_2, ChangeMark.key_3, ChangeMark.key_4)
 
-# These tables and columns change although nobody changes anything: by heartbeats, uses, counting and maintenance.
-# Their marks cause no segment, but travel along with the next one.
+# Tables and columns that change in the background, through heartbeats, usage tracking, counters and maintenance. Their
+# marks don't trigger a segment, but are included in the next one.
 QUIET_TABLES: frozenset[type[Table]] = frozenset({Event, Job, LinkDownload, DavLock, Downtime, LastDelivery})
 QUIET_FIELDS: tuple[Any, ...] = (
     *(Cluster.last_event_number, Cluster.last_entry_number, Cluster.copies_expected, Cluster.decoders),
@@ -37,7 +38,8 @@ QUIET_FIELDS: tuple[Any, ...] = (
     *(Payment.looks, Payment.look_at, Plan.check_at, ShareName.check_at),
 )
 
-# A node reports most of its columns again after a restore, and the gateway measures others. Only these are decisions.
+# The node columns that record decisions. Nodes report most other columns again after a restore, and the gateway
+# measures the rest.
 DECIDED_OF_NODE: tuple[Any, ...] = (
     Node.node_id,
     Node.instance_id,
@@ -49,7 +51,7 @@ DECIDED_OF_NODE: tuple[Any, ...] = (
 
 
 def urgent_columns(table: type[Table]) -> list[str]:
-    """Return the columns whose change must reach the nodes at once."""
+    """Return the columns whose changes must be sent to the nodes immediately."""
     if table in QUIET_TABLES:
         return []
     if table is Node:
@@ -59,7 +61,7 @@ def urgent_columns(table: type[Table]) -> list[str]:
 
 
 def statements() -> dict[str, str]:
-    """Return the SQL that creates each trigger on this engine, by the trigger's name."""
+    """Map each trigger's name to the SQL that creates it on the current database engine."""
     create = _for_postgres if is_postgres() else _for_sqlite
     return {name: statement for table in WITH_KEYS for name, statement in create(table).items()}
 
@@ -84,7 +86,7 @@ def _for_postgres(table: type[Table]) -> dict[str, str]:
 
 
 def _bodies(table: type[Table]) -> dict[str, str]:
-    """Return the statement for each event. An update of the primary key also marks the row's former key."""
+    """Return the trigger body for each event. Updating a primary key also marks the row's old key."""
     key_columns = [field.column_name for field in key_of(table)]
     mark_columns = ", ".join(field.column_name for field in KEY_FIELDS[: len(key_columns)])
     insert = f"INSERT INTO {name_of(ChangeMark)} (table_name, is_urgent, {mark_columns})"

@@ -1,4 +1,4 @@
-"""Check that a table in PostgreSQL has exactly the rows of its SQLite source. Both are read in the order of keys."""
+"""Check that a PostgreSQL table has exactly the same rows as its SQLite source, reading both in key order."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ if TYPE_CHECKING:
 
 
 def compare(source: Source, heading: Heading) -> Iterator[int]:
-    """Compare a table batch by batch, and yield the number of equal rows in each. Raises: RowDiffers."""
+    """Compare a table batch by batch, yielding the number of matching rows in each. Raises: RowDiffers."""
     batch = copy_target.batch_rows(heading)
     with copy_target.converting_errors(), DATABASE.obj.atomic():
         copied = copy_target.in_order(heading, batch)
         sqlite_rows: list[Row]
         postgres_rows: list[Row]
         for sqlite_rows, postgres_rows in zip_longest(source.in_order(heading, batch), copied, fillvalue=[]):
-            # In Python, PostgreSQL's True equals SQLite's 1, but a text never equals a number.
+            # In Python, PostgreSQL's True equals SQLite's 1, but a string never equals a number.
             if sqlite_rows != postgres_rows:
                 raise _difference(heading, sqlite_rows, postgres_rows)
             yield len(sqlite_rows)
 
 
 def _difference(heading: Heading, sqlite_rows: list[Row], postgres_rows: list[Row]) -> RowDiffers:
-    """Return the error for the first difference between two batches that begin at the same place."""
+    """Return an error describing the first difference between two batches that start at the same offset."""
     for sqlite_row, postgres_row in zip_longest(sqlite_rows, postgres_rows):
         if sqlite_row == postgres_row:
             continue

@@ -1,9 +1,9 @@
-"""Fill an empty PostgreSQL database from SQLite.
+"""Copy a SQLite database into an empty PostgreSQL database.
 
     nothing --begin--> tables without indexes and foreign keys, `database_copy` --fill--> rows --finish--> a database
 
-Each step is one transaction. The table `database_copy` records which steps are done, so that the copy can continue
-after a crash. The last step drops this table. While it exists, no gateway starts on the database.
+Each step is one transaction. The `database_copy` table records which steps are complete, so the copy can resume after a
+crash. The last step drops that table. Gateways won't start on the database while it exists.
 """
 
 from __future__ import annotations
@@ -27,28 +27,28 @@ if TYPE_CHECKING:
     from cloudgrpc import config
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
 
-# Rows are read in batches of this size, to bound memory.
+# The number of rows to read at a time, to limit memory use.
 BATCH = 10_000
 
-# Thumbnails and the pages of tails have smaller batches, because each has up to 44 kB.
+# A smaller batch size for thumbnails and upload tail pages, which can be up to 44 kB each.
 WIDE_BATCH = 200
 
-# The copy waits this long for the lock, which the connection of a killed command may still hold.
+# How long to wait for the lock, which may still be held by the connection of a killed command.
 TURN_WAIT = "15s"
 
-# These are the kinds of rows in the table `database_copy`.
+# The kinds of row in the `database_copy` table.
 SOURCE = "source"
 TABLE = "table"
 LATER = "later"
-# All tables and views in the database, except those of PostgreSQL itself and of extensions.
+# All tables and views in the database, except those that belong to PostgreSQL itself or to extensions.
 EVERYTHING = """
     SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname <> 'information_schema' AND left(n.nspname, 3) <> 'pg_'
     AND NOT EXISTS (SELECT 1 FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid
                     AND d.deptype = 'e')
     ORDER BY c.relname"""
-# The indexes that are dropped before the copy, and created again at its end. Indexes of constraints are not among them,
-# because they detect duplicate rows.
+# The indexes to drop before the copy and recreate afterwards. Indexes that back constraints are kept, because they
+# detect duplicate rows.
 INDEXES = """
     SELECT format('%%I', c.relname), pg_get_indexdef(c.oid) FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid
     JOIN pg_class t ON t.oid = i.indrelid WHERE t.relname = ANY(%s) AND t.relnamespace = current_schema()::regnamespace
@@ -64,13 +64,13 @@ FOREIGN_KEYS = """
 @dataclass(frozen=True)
 class Begun:
     is_new: bool
-    # This counts the rows of each table that were already copied.
+    # The number of rows already copied for each table.
     rows: dict[str, int]
 
 
 @contextmanager
 def opened(settings: config.Database) -> Iterator[None]:
-    """Connect this process to the database, and lock it against other copies and starting gateways.
+    """Connect this process to the database, and lock out other copy operations and starting gateways.
 
     Raises: DatabaseInUse, DatabaseUnavailable.
     """
@@ -93,9 +93,9 @@ def opened(settings: config.Database) -> Iterator[None]:
 
 
 def begin(source: Source, database: str, *, anew: bool) -> Begun:
-    """Prepare an empty database, or continue an interrupted copy. `database` names the database in errors.
+    """Prepare an empty database, or resume an interrupted copy. `database` is the name to use in errors.
 
-    An interrupted copy starts again from the beginning if `anew` is set, or if the source has changed since then.
+    An interrupted copy restarts from the beginning if `anew` is set or the source has changed in the meantime.
 
     Raises: DatabaseNotEmpty, DatabaseUnfit, SchemaNewer.
     """
@@ -115,14 +115,16 @@ def begin(source: Source, database: str, *, anew: bool) -> Begun:
 
 
 def batch_rows(heading: Heading) -> int:
-    """Return how many rows of a table to hold in memory at once."""
+    """Return the number of rows per batch for a table."""
     return WIDE_BATCH if heading.table in {"thumbnail", "upload_tail"} else BATCH
 
 
 def fill(source: Source, heading: Heading) -> int:
-    """Copy the next rows of a table, and return how many there were, 0 at the end.
+    """Copy the next batch of a table's rows, and return the number copied (0 when the table is done).
 
-    SQLite's rowid of the last copied row is stored in the same transaction, so an interrupted copy resumes there.
+    The SQLite rowid of the last copied row is saved in the same transaction, so an interrupted copy can resume from
+    there.
+
     Raises: RowNotCopied.
     """
     with converting_errors(), DATABASE.obj.atomic():
@@ -139,7 +141,7 @@ def fill(source: Source, heading: Heading) -> int:
 
 
 def finish(source: Source) -> None:
-    """Add indexes, foreign keys and sequences. Gateways can use the database afterwards. Raises: DatabaseUnfit."""
+    """Add indexes, foreign keys and sequences, so that gateways can use the database. Raises: DatabaseUnfit."""
     with converting_errors(), DATABASE.obj.atomic():
         for (statement,) in _ask(f"SELECT words FROM {schema.COPYING} WHERE kind = %s ORDER BY rowid", LATER):  # noqa: S608 - our own tables
             try:
@@ -158,7 +160,7 @@ def finish(source: Source) -> None:
 
 
 def in_order(heading: Heading, batch: int) -> Iterator[list[Row]]:
-    """Yield all rows in batches, ordered by key, with texts ordered by their bytes. Call it in a transaction."""
+    """Yield all rows in batches, ordered by key, with text sorted bytewise. Call this in a transaction."""
     texts = {name for name, is_text in _columns(heading.table) if is_text}
     key = ", ".join(f'{column} COLLATE "C"' if column in texts else column for column in heading.key)
     query = f"SELECT {', '.join(heading.columns)} FROM {heading.table} ORDER BY {key}"  # noqa: S608 - our own tables
@@ -170,18 +172,18 @@ def in_order(heading: Heading, batch: int) -> Iterator[list[Row]]:
 
 @contextmanager
 def converting_errors() -> Iterator[None]:
-    """Convert errors of PostgreSQL to errors of CloudGrpc. Raises: DatabaseUnavailable, DatabaseUnfit."""
+    """Convert PostgreSQL errors to CloudGrpc errors. Raises: DatabaseUnavailable, DatabaseUnfit."""
     try:
         yield
     except (peewee.OperationalError, peewee.InterfaceError) as error:
         raise DatabaseUnavailable(reason=_first_line(error)) from error
     except (peewee.ProgrammingError, peewee.InternalError) as error:
-        # Examples are missing permissions, and a read-only server.
+        # For example, permissions are missing or the server is read-only.
         raise DatabaseUnfit(database=f"PostgreSQL {DATABASE.obj.database}", reason=_first_line(error)) from error
 
 
 def drop_indexes_and_foreign_keys(tables: list[str], keep_references_to: Collection[str] = ()) -> list[str]:
-    """Prepare tables for a bulk load, and return the statements that create their indexes and foreign keys again."""
+    """Prepare tables for a bulk load, and return the statements that recreate their indexes and foreign keys."""
     statements = []
     for name, statement in _ask(INDEXES, tables):
         _do(f"DROP INDEX {name}")
@@ -200,7 +202,7 @@ def _check_encoding(database: str) -> None:
 
 
 def _describe(tables: list[str], source: Source) -> str:
-    """Describe what a database with these tables holds, for the error that refuses to copy into it."""
+    """Describe the contents of a non-empty target database, for use in the error message."""
     if not {"cluster", "account", "node", "entry"} <= set(tables):
         shown = ", ".join(ascii(name)[1:-1] for name in tables[:4])
         return f"the tables {shown}" + (f" and {len(tables) - 4} more" if len(tables) > 4 else "")
@@ -211,10 +213,10 @@ def _describe(tables: list[str], source: Source) -> str:
 
 
 def _prepare(source: Source, database: str) -> None:
-    """Create the source's schema in the empty database, and record the plan of the copy in `database_copy`.
+    """Create the source's schema in the empty database, and record the copy plan in `database_copy`.
 
-    Indexes and foreign keys are dropped, so that the tables load quickly and in any order. Their statements are kept as
-    rows of the kind LATER, which `finish` runs.
+    Indexes and foreign keys are dropped so that the tables can be loaded quickly and in any order. The statements that
+    recreate them are saved as `LATER` rows for `finish` to run.
     """
     schema.migrate(source.steps[-1])
     for heading in source.headings:
@@ -237,7 +239,7 @@ def _prepare(source: Source, database: str) -> None:
 
 
 def _drop_all() -> None:
-    """Drop the tables of an earlier copy."""
+    """Drop the tables left by an earlier copy."""
     tables = [words for (words,) in _ask(f"SELECT words FROM {schema.COPYING} WHERE kind = %s", TABLE)]  # noqa: S608 - our own tables
     _do(f"DROP TABLE {', '.join([*tables, 'schema_step', schema.COPYING])}")
 
@@ -247,22 +249,23 @@ def _done() -> dict[str, int]:
 
 
 def _copy_in(heading: Heading, rows: list[Row]) -> None:
-    """Insert rows with COPY. Raises: RowNotCopied, with the key of the row that PostgreSQL refused."""
+    """Insert rows with COPY. Raises: RowNotCopied, with the key of the row that PostgreSQL rejected."""
     try:
         with peewee.__exception_wrapper__:  # type: ignore[attr-defined] # bypasses peewee, which is slow for many rows
             bulk.copy_in(DATABASE.obj.cursor(), f"{heading.table} ({', '.join(heading.columns)})", rows)
     except (peewee.DataError, peewee.IntegrityError) as error:
-        # SQLite accepts values that PostgreSQL refuses: a NUL in a text, or a number too large for its column.
+        # SQLite accepts values that PostgreSQL rejects, such as text containing NUL or a number too large for its
+        # column.
         cause = getattr(error, "orig", None)
         context = cause.diag.context or "" if isinstance(cause, psycopg2.Error) else ""
-        # This finds the number of the failed line, whatever the server's language is.
+        # Extract the failing line number in a way that doesn't depend on the server's language.
         match = re.search(r"(?m)^\D*COPY\D*(\d+)", context)
         key = key_words(heading, rows[int(match[1]) - 1]) if match else "unknown"
         raise RowNotCopied(table=heading.table, key=key, reason=_first_line(error)) from error
 
 
 def key_words(heading: Heading, row: Row) -> str:
-    """Return a row's key as text. Keys are IDs and names, never secrets."""
+    """Format a row's key for display. Keys are IDs and names, never secrets."""
     return ", ".join(ascii(value)[:80] for value in heading.key_of(row))
 
 
@@ -271,7 +274,7 @@ def _first_line(error: peewee.PeeweeException) -> str:
 
 
 def _columns(table: str) -> list[tuple[str, bool]]:
-    """Return the names of a table's columns, and whether each contains text."""
+    """Return the name of each column in a table, and whether it's a text column."""
     return _ask(
         "SELECT column_name, data_type = 'text' FROM information_schema.columns WHERE table_name = %s"
         " AND table_schema = current_schema() ORDER BY ordinal_position",
@@ -280,7 +283,7 @@ def _columns(table: str) -> list[tuple[str, bool]]:
 
 
 def _set_sequences(heading: Heading) -> None:
-    """Let the sequences of a table continue above the copied values, because COPY does not advance them."""
+    """Advance a table's sequences past the copied values, because COPY doesn't update them."""
     for column, _ in _columns(heading.table):
         ((sequence,),) = _ask("SELECT pg_get_serial_sequence(%s, %s)", heading.table, column)
         if sequence:

@@ -1,8 +1,8 @@
-"""Fold segments of the change log into one segment, or into the backup that they follow.
+"""Merge change log segments into a single segment, or into the backup they follow.
 
-The last value of each changed row is collected in a scratch database, so that memory stays bounded. This module uses
-neither the drive's database nor its models. So it also folds the log of an earlier schema, and the restore then
-converts the result as it converts any backup.
+The latest value of each changed row is collected in a scratch database to limit memory use. This module doesn't use the
+server's database or models, so it also works on logs from an earlier schema. The restore then converts the result like
+any other backup.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 
     Parts = Iterator[Header | TableRows]
 
-# Rows are read in batches of this size, to bound memory.
+# The number of rows to read at a time, to limit memory use.
 BATCH = 2_000
 
-# `line` is a row as JSON. In `changed` it is the key instead if the row was removed.
+# `line` is the row as JSON. For deleted rows in `changed`, it contains only the key.
 SCHEMA = """
     PRAGMA journal_mode = OFF;
     PRAGMA synchronous = OFF;
@@ -46,9 +46,11 @@ FOLDERS_FIRST = """
 
 @contextmanager
 def opened(folder: Path | None) -> Iterator[Changes]:
-    """Yield an empty set of changes, whose file lies in this folder or in the system's temporary one. Raises: OSError.
+    """Yield an empty set of changes, backed by a file in `folder` or the system's temporary folder.
 
-    The file has no name while it holds data, so it disappears after a crash.
+    The file is unlinked before any data is stored in it, so a crash leaves nothing behind.
+
+    Raises: OSError.
     """
     try:
         with closing(_scratch_database(folder)) as scratch:
@@ -71,7 +73,7 @@ def _connect(path: str) -> sqlite3.Connection:
 
 
 class Changes:
-    """The combined effect of consecutive segments. One thread at a time may use it."""
+    """The combined effect of consecutive segments. Only one thread may use it at a time."""
 
     def __init__(self, scratch: sqlite3.Connection) -> None:
         self._scratch = scratch
@@ -79,7 +81,7 @@ class Changes:
         self._headings: dict[str, Heading] = {}
 
     def add(self, segment: Parts) -> None:
-        """Apply the next segment, which is read with its empty sections. Raises: BackupUnreadable."""
+        """Apply the next segment, which must include its empty sections. Raises: BackupUnreadable."""
         for part in segment:
             if isinstance(part, Header):
                 self._check_schema(part)
@@ -93,16 +95,16 @@ class Changes:
             self._scratch.executemany("INSERT OR REPLACE INTO changed VALUES (?, ?, ?, ?)", values)
 
     def as_segment(self) -> Parts:
-        """Yield one segment with the effect of all that were added."""
+        """Yield a single segment that combines all the added segments."""
         if self._header:
             yield self._header
         for heading in self._headings.values():
             yield from self._section(heading)
 
     def applied_to(self, backup: Parts, *, is_ordered: bool = True) -> Parts:
-        """Yield the backup that would have been made at the moment of the last segment. Raises: BackupUnreadable.
+        """Yield the backup as it would have been at the time of the last segment. Raises: BackupUnreadable.
 
-        Without `is_ordered`, an entry may come before its folder, or lack one.
+        If `is_ordered` is false, an entry may come before its folder, or its folder may be missing.
         """
         header = next(backup)
         if isinstance(header, Header):
@@ -124,7 +126,7 @@ class Changes:
             raise BackupUnreadable(reason="its change log belongs to a different server or schema")
 
     def _keys(self, table: str, part: TableRows) -> list[bytes]:
-        """Return the primary key of each row. The section of removed rows, which comes first, names its columns."""
+        """Return each row's primary key. The key columns come from the deleted rows section, which is read first."""
         places = [part.heading.columns.index(column) for column in self._headings[REMOVED + table].columns]
         return [msgspec.json.encode([row[place] for place in places]) for row in part.rows]
 
@@ -148,7 +150,7 @@ class Changes:
         )
 
     def _folders_first(self, heading: Heading, parts: Iterator[TableRows]) -> Iterator[TableRows]:
-        """Order the entries as a restore needs them. An old file may have moved into a new folder."""
+        """Put folders before their contents, as a restore requires. An old file may have moved to a new folder."""
         id_place = heading.columns.index("entry_id")
         parent_place = heading.columns.index("parent_id")
         unplaced_count = 0
@@ -156,7 +158,7 @@ class Changes:
             values = ((row[id_place], row[parent_place], msgspec.json.encode(row)) for row in part.rows)
             self._scratch.executemany("INSERT INTO entry VALUES (?, ?, ?)", values)
             unplaced_count += len(part.rows)
-            # This empty part lets the caller stop between two batches.
+            # Yield an empty part so that the caller can stop between batches.
             yield TableRows(heading, [])
 
         self._scratch.execute("CREATE INDEX entry_by_parent ON entry (parent_id, entry_id)")

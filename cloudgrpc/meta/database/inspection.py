@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 CONNECT_S = 5
 STATEMENT_MS = 5_000
 
-# SQLite checks the time limit after this many instructions, which take some milliseconds.
+# The number of SQLite instructions between timeout checks (a few milliseconds of work).
 PROGRESS_STEPS = 100_000
 
 STEPS = "SELECT name FROM schema_step ORDER BY name"
@@ -45,13 +45,13 @@ SELECT current_setting('server_version_num')::int / 10000,
            AND current_setting('synchronous_commit') <> 'off',
        pg_is_in_recovery()
 """
-# Ordinary users see the rows of pg_stat_replication, but not their states.
+# Unprivileged users can see the rows in pg_stat_replication, but not their states.
 STANDBYS = """
 SELECT (SELECT count(*)::int FROM pg_stat_replication WHERE application_name <> 'pg_basebackup'),
        current_setting('synchronous_standby_names') <> ''
            AND current_setting('synchronous_commit') NOT IN ('off', 'local')
 """
-# In Danish and Norwegian, "aa" comes after "z". Inventories and the audit need IDs in the order of their digits.
+# In Danish and Norwegian, "aa" sorts after "z". Inventories and the audit need IDs to sort in hexadecimal order.
 SORTS_IDS = """
 SELECT array_agg(id ORDER BY id) = array_agg(id ORDER BY id COLLATE "C")
   FROM (SELECT to_hex(n) AS id FROM generate_series(16, 255) n) ids
@@ -66,9 +66,9 @@ SELECT c.relname FROM pg_class c WHERE c.relnamespace = current_schema()::regnam
 
 @dataclass(frozen=True)
 class SqliteLook:
-    """The state of a SQLite database: its schema steps, and the faults that its quick check found.
+    """The state of a SQLite database: its applied migrations, and any problems that the integrity check found.
 
-    `faults` is None if the check took too long.
+    `faults` is None if the check timed out.
     """
 
     steps: list[str]
@@ -79,8 +79,9 @@ class SqliteLook:
 class PostgresLook:
     """The state of a PostgreSQL database.
 
-    `clock` is the server's time in seconds since 1970, and `asked_at` is this machine's time at the same moment.
-    `taken` is how many connections exist. `unusable` are tables that this user may not read and write.
+    `clock` is the server's Unix time in seconds, and `asked_at` is this machine's time at the same instant. `taken` is
+    the number of connections in use. `unusable` lists the tables that this user doesn't have full read and write access
+    to.
     """
 
     major: int
@@ -104,7 +105,7 @@ def engine_versions() -> dict[str, str]:
 
 
 def sqlite_steps(path: Path) -> list[str]:
-    """Return the schema steps of a SQLite database. Raises: DatabaseUnavailable."""
+    """Return the migrations applied to a SQLite database. Raises: DatabaseUnavailable."""
     with _sqlite(path) as connection:
         return _sqlite_steps(connection)
 
@@ -125,16 +126,16 @@ def look_at_sqlite(path: Path, timeout_s: float) -> SqliteLook:
 
 
 def postgres_steps(settings: config.Database, connect_s: int = CONNECT_S) -> tuple[str, list[str]]:
-    """Return the server's version and the schema steps. Raises: DatabaseUnavailable."""
+    """Return the PostgreSQL version and the applied migrations. Raises: DatabaseUnavailable."""
     with _postgres(settings, connect_s) as cursor:
         figures = _one(cursor, FIGURES)
         return str(figures[1]), _all(cursor, STEPS) if figures[4] else []
 
 
 def clock_state(settings: config.Database, path: Path) -> ClockState | None:
-    """Return what the gateways know about the clock, from PostgreSQL or from SQLite at `path`.
+    """Return the gateways' stored clock state, from PostgreSQL or from the SQLite database at `path`.
 
-    Raises: DatabaseUnavailable, also if the schema is too old.
+    Raises: DatabaseUnavailable, including when the schema is too old.
     """
     query = f"SELECT {', '.join(confirmed.COLUMNS)} FROM clock"  # noqa: S608 - our own columns
     if settings.host:
@@ -147,7 +148,7 @@ def clock_state(settings: config.Database, path: Path) -> ClockState | None:
 
 
 def account_keys(settings: config.Database, path: Path) -> list[StoredKey]:
-    """Return the accounts' wrapped keys, from PostgreSQL or from SQLite at `path`. Raises: DatabaseUnavailable."""
+    """Return the wrapped account keys, from PostgreSQL or from SQLite at `path`. Raises: DatabaseUnavailable."""
     query = "SELECT account_id, wrapped_key FROM account WHERE wrapped_key <> ''"
     if settings.host:
         with _postgres(settings, CONNECT_S) as cursor:
@@ -177,12 +178,12 @@ def look_at_postgres(settings: config.Database) -> PostgresLook:
             major,
             version,
             clock,
-            # The server read its clock at about the middle of the round trip.
+            # Assume the server read its clock halfway through the round trip.
             (before + time.time()) / 2,
             encoding,
             _all(cursor, STEPS) if has_steps else [],
             may_create,
-            # The server, the role and the database each limit connections. A limit of -1 means none.
+            # The server, role and database each have a connection limit. -1 means unlimited.
             min(limit for limit in (max_connections, role, base) if limit >= 0),
             taken,
             durable,
@@ -194,8 +195,8 @@ def look_at_postgres(settings: config.Database) -> PostgresLook:
 
 @contextlib.contextmanager
 def _sqlite(path: Path) -> Iterator[sqlite3.Connection]:
-    # Without a -wal file, no process has the database open. It is then opened as immutable, because an ordinary read
-    # would create that file.
+    # If there's no -wal file, no process has the database open. Open it as immutable in that case, because a normal
+    # read would create the file.
     mode = "mode=ro" if path.with_name(f"{path.name}-wal").exists() else "mode=ro&immutable=1"
     try:
         with contextlib.closing(sqlite3.connect(f"file:{quote(str(path))}?{mode}", uri=True)) as connection:
@@ -216,7 +217,7 @@ def _postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
             **parameters(settings, "doctor") | {"connect_timeout": connect_s},
             dbname=settings.name,
         )
-        # This is set only after connecting, because a read-only session would not pass the search for a writable
+        # Set this only after connecting, because a read-only session would be rejected when libpq looks for a writable
         # server.
         connection.readonly = True
         with contextlib.closing(connection), connection.cursor() as cursor:

@@ -14,14 +14,15 @@ def check() -> None:
     if is_postgres():
         _read_every_row()
         return
-    # After a lost write, each page is valid but an index lacks rows. `quick_check` doesn't compare them.
+    # After a lost write, every page is valid but an index is missing rows. `quick_check` doesn't compare indexes with
+    # their tables.
     (fault,) = DATABASE.execute_sql("PRAGMA integrity_check(1)").fetchone()
     if fault != "ok":
         raise DatabaseDamaged(reason=fault.splitlines()[-1])
 
 
 def _read_every_row() -> None:
-    """PostgreSQL has no built-in check, but it verifies each page that it reads."""
+    """Read every row, because PostgreSQL has no built-in integrity check but verifies each page it reads."""
     lift_timeouts()
     for table in TABLES:
         DATABASE.execute_sql(f"SELECT count(whole_row::text) FROM {name_of(table)} AS whole_row")  # noqa: S608 - our own tables

@@ -1,12 +1,14 @@
-"""Read the money and the revocations that a restore must not undo, and write them for earlier releases.
+"""Read the payments and revocations that a restore must not undo, and write them for earlier releases.
 
-They are the rows of a few tables, which `money_replay` and `revocation_replay` apply after a restore. They come from a
-backup with its change log, or from a journal. That is the differential backup of these tables which 0.4.0 and 0.5.0
-keep on the nodes. Those releases cannot read the log, so a journal is still written while the drive can go back to one.
+These are the rows of a few tables, which `money_replay` and `revocation_replay` apply after a restore. They come either
+from a backup and its change log, or from a journal: a differential backup of these tables that 0.4.0 and 0.5.0 store on
+the nodes. Those releases can't read the change log, so a journal is still written for as long as the server can be
+downgraded to one of them.
 
-Release 0.4.0 replays the journal after `cloudgrpc upgrade --back`. It ignores unknown tables, but fails on unknown
-columns. So payments and vouchers are each split by rows: those that it can represent stand under the table's name with
-its columns, and the others under a second name with all columns. `Records` unites the two.
+Release 0.4.0 replays the journal after `cloudgrpc upgrade --back`. It ignores unknown tables but fails on unknown
+columns, so payments and vouchers are each split into two sections. Rows that 0.4.0 can represent are stored under the
+table's name, with only the columns it knows. The other rows are stored under a second name, with all columns. `Records`
+combines the two.
 """
 
 from __future__ import annotations
@@ -42,18 +44,18 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.models import Table
 
-# A row of a file, by the names of its columns. A row of an earlier release, or for one, lacks the later columns.
+# A row from a file, keyed by column name. Rows written by or for an earlier release lack the newer columns.
 Row = dict[str, Any]
 
-# A release can replay the money of a journal if it knows this migration, which is the last one of 0.4.0. Do not raise
-# it: an earlier release refuses such a journal, and so keeps the drive read-only after going back. Hide a new column of
-# payments or vouchers from it instead, in `newer_sales`.
+# The last migration in 0.4.0. Any release that knows it can replay a journal's payments. Don't increase this: earlier
+# releases would reject the journal, leaving the server read-only after a downgrade. Instead, hide new payment or
+# voucher columns from them in `newer_sales`.
 LAST_NEEDED_STEP = "0018_bad_days"
 
-# The rows that 0.4.0 cannot represent stand under their table's name with this ending.
+# The table name suffix for rows that 0.4.0 can't represent.
 NEWER_SUFFIX = "_0020"
 
-# These are the journal's tables, each with the columns that identify a row. A journal of 0.4.0 has the first five.
+# The journal's tables, each with the columns that identify a row. Journals from 0.4.0 only have the first five.
 KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     Account: ("account_id",),
     Plan: ("account_id",),
@@ -68,26 +70,26 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     TakenDown: ("link_id", "size_bytes", "digest"),
     Certificate: ("serial",),
     SiteSetting: ("name",),
-    # These come only from a backup and its log, because no release that needs a journal knows them.
+    # These are only read from a backup and its log, because the releases that need a journal don't know them.
     IncomingTransaction: ("transaction_key",),
     IncomingReversal: ("reversal_id",),
     TransactionAlias: ("transaction_key",),
     AdminKey: ("name",),
 }
 
-# A replay uses the rows of the other tables only to apply a change in one of these.
+# The tables whose changes are replayed. Rows from the other tables are only used to apply those changes.
 REPLAYED_TABLES = (
     *(Payment, Voucher, Revocation, SiteSetting),
     *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey),
 )
 
 
-# A segment of the change log with one of these tables outdates the journal.
+# The journal becomes out of date when a change log segment includes one of these tables.
 CHANGING_TABLES = (Payment, Voucher, Revocation, SiteSetting)
 
 
 class Records:
-    """The rows of the journal's tables, by table and key. A key of several columns has spaces between their values."""
+    """The rows of the journal's tables, by table and key. The values in a composite key are joined by spaces."""
 
     def __init__(self) -> None:
         self.cluster_id = ""
@@ -98,7 +100,9 @@ class Records:
         return any(self.rows[table] for table in REPLAYED_TABLES)
 
     def add(self, file: BinaryIO) -> None:
-        """Apply a journal, a backup or the next segment, whose digest the caller has checked. It needs no database.
+        """Apply a journal, a backup or the next segment, without accessing the database.
+
+        The caller must already have verified the file's digest.
 
         Raises: BackupUnreadable.
         """
@@ -122,7 +126,7 @@ class Records:
 
 
 def read_database() -> Records:
-    """Return the rows that this database has in the journal's tables."""
+    """Read the journal's tables from the current database."""
     records = Records()
     records.cluster_id = Cluster.get().cluster_id
     for table in KEY_COLUMNS:
@@ -136,14 +140,16 @@ def is_changed_by(segment: backup.Made) -> bool:
 
 
 def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
-    """Write the money and the revocations that may have changed since an upgrade at this moment.
+    """Write the payments and revocations that may have changed since the upgrade at `since_at`.
 
-    A buyer comes with all purchases, because a replay must tell the free part of the quota from the bought one.
-    `program` is the running version of CloudGrpc. The file names only the migrations up to LAST_NEEDED_STEP, so that an
-    earlier release can replay it. Raises: OSError.
+    All of a customer's purchases are included, because a replay needs to separate their free quota from their purchased
+    quota. `program` is the running CloudGrpc version. The file only lists migrations up to `LAST_NEEDED_STEP`, so that
+    earlier releases can replay it.
+
+    Raises: OSError.
     """
     changed = Revocation.select(Revocation.subject).where(Revocation.recorded_at >= since_at)
-    # No column says when a gift was used, a claim was refused, or a voucher was revoked.
+    # There's no timestamp for when a gift was used, a claim was rejected or a voucher was revoked.
     is_unpaid_claim = Payment.claimed_at.is_null(False) & Payment.completed_at.is_null()
     is_wanted_payment = Payment.is_gift | is_unpaid_claim
     for moment in (Payment.created_at, Payment.completed_at, Payment.refunded_at):
@@ -156,8 +162,9 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
         Account: Account.account_id.in_(buyers) | Account.account_id.in_(changed),
         Plan: Plan.account.in_(buyers),
         Payment: Payment.payment_id.in_(purchases),
-        # Release 0.4.0 sees the grants of hidden payments too. It credits none without its payment, but subtracts them
-        # all from the quota of a buyer whom it creates again. Otherwise their storage would return as free storage.
+        # Release 0.4.0 also sees the grants of payments that are hidden from it. It never credits a grant without its
+        # payment, but it does subtract all grants from the quota of a customer it recreates. Otherwise, that storage
+        # would come back as free storage.
         StorageGrant: StorageGrant.payment.in_(purchases),
         Voucher: is_wanted_voucher | Voucher.payment_id.in_(purchases),
         Revocation: Revocation.subject.in_(changed),
@@ -175,7 +182,7 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
 
 
 def _sections(table: type[Table], condition: Any) -> list[backup.Section]:
-    """Return the sections for a table's rows that meet a condition: two for payments or vouchers, and otherwise one."""
+    """Return the sections for a table's matching rows: two for payments and vouchers, one for other tables."""
     name = backup.name_of(table)
     fields = fields_of(table)
     query = table.select().where(condition)

@@ -1,7 +1,7 @@
-"""Define the tables that record backups of the metadata.
+"""Define the tables that track metadata backups.
 
-A backup is useful only while the chunks that it refers to still exist. So a row in `Backup` pins those chunks against
-early deletion. `NodeBackup` lists the moments that the nodes keep restorable.
+A backup is only useful while the chunks it references still exist, so each `Backup` row protects those chunks from
+early deletion. `NodeBackup` lists the restore points stored on the nodes.
 """
 
 from __future__ import annotations
@@ -19,53 +19,55 @@ from cloudgrpc.meta.models import Table
 
 
 class Backup(Table):
-    """A backup of the metadata. For the grace period, even full nodes keep the chunks that it refers to."""
+    """A metadata backup. Even full nodes keep the chunks it references for the grace period."""
 
     backup_id = TextField(primary_key=True)
-    # The backup's snapshot was taken between these two times. `made_at` is null until the backup is written.
+    # The snapshot was taken between these two times. `made_at` is null until the backup has been written.
     began_at = BigIntegerField()
     made_at = BigIntegerField(null=True)
-    # Full nodes need not keep this backup's chunks, because a later one lies on the nodes or only an export reads it.
+    # Whether full nodes may delete this backup's chunks, because the nodes have a later backup or this one is only used
+    # by an export.
     is_yielding = BooleanField(default=False)
-    # A copy of one of the backup's chunks was deleted before the end of the grace period.
+    # Whether a copy of one of the backup's chunks was deleted before the grace period ended.
     is_broken = BooleanField(default=False)
 
 
 class NodeBackup(Table):
-    """A moment that can be restored from the nodes, or an attempt at one."""
+    """A restore point on the nodes, or an attempt to create one."""
 
-    # `core.database.node_backups` defines the form of the name.
+    # See `core.database.node_backups` for the name format.
     name = TextField(primary_key=True)
     began_at = BigIntegerField()
-    # `core.database.retention` explains the number. An attempt has null.
+    # See `core.database.retention` for the numbering. Null for an unfinished attempt.
     number = IntegerField(null=True)
-    # This is the ID of the row in `Backup` that pins the chunks, until the grace period ends.
+    # The ID of the `Backup` row that protects the chunks until the grace period ends.
     hold_id = TextField(default="")
-    # These nodes each hold the whole backup. Commas separate their IDs.
+    # The comma-separated IDs of the nodes that have a complete copy of the backup.
     node_ids = TextField(default="")
-    # At least one of those nodes runs on another machine than the gateway.
+    # Whether at least one of those nodes is on a different machine from the gateway.
     is_elsewhere = BooleanField(default=False)
-    # This text says why the backup was not finished, or why it cannot be restored.
+    # The reason the backup didn't finish or can't be restored.
     failure = TextField(default="")
-    # The moment has a whole backup of its own. Otherwise the change log leads to it from an earlier one.
+    # Whether this restore point has its own full backup. If not, it's reached by applying the change log to an earlier
+    # one.
     is_base = BooleanField(default=True)
-    # The whole backup was made between these positions of the log. Another moment has only the second.
+    # The log positions between which the full backup was made. Other restore points only have `log_end`.
     log_start = TextField(default="")
     log_end = TextField(default="")
-    # This is the fingerprint of the key that has sealed the backup.
+    # The fingerprint of the key that encrypted the backup.
     key_id = TextField(default="")
-    # Something that the backup holds was first deleted permanently at this time.
+    # The first time that any data in the backup was permanently deleted.
     erased_at = BigIntegerField(null=True)
 
 
 class ChangeMark(Table):
-    """A row of another table that has changed since the last segment of the change log. Triggers write these."""
+    """Marks a row in another table as changed since the last change log segment. Written by triggers."""
 
     mark_id = AutoField()
     table_name = TextField()
-    # A mark that is not urgent causes no segment, but travels along with the next one.
+    # A non-urgent mark doesn't trigger a segment, but is included in the next one.
     is_urgent = BooleanField()
-    # These hold the columns of the row's primary key, as text.
+    # The row's primary key values, as text.
     key_1 = TextField()
     key_2 = TextField(null=True)
     key_3 = TextField(null=True)
@@ -73,60 +75,61 @@ class ChangeMark(Table):
 
 
 class ChangeLog(Table):
-    """How far the change log on the nodes has come. There is one row."""
+    """The current state of the change log on the nodes. This table has a single row."""
 
     log_id = IntegerField(primary_key=True, default=1)
-    # This database began its series at this time, and with this name. Lesser names are from before a restore.
+    # The start time and first name of this database's backup series. Names that sort lower are from before a restore.
     created_at = BigIntegerField()
     first_name = TextField(default="")
-    # This is the greatest name that a backup or a position was given.
+    # The highest name assigned to any backup or position.
     last_name = TextField(default="")
-    # This is a digest of the triggers and the schema, or "" while changes are not marked.
+    # A digest of the triggers and the schema, or "" if changes aren't being tracked.
     triggers_id = TextField(default="")
-    # The unbroken chain leads from the first of these positions to the second. Both are "" while there is none.
+    # The first and last positions of the unbroken chain. Both are "" if there is no chain.
     chain_start = TextField(default="")
     position = TextField(default="")
-    # The snapshot of the last segment was taken at this time.
+    # The time of the last segment's snapshot.
     position_at = BigIntegerField(default=0)
-    # This JSON object says for each node from which position on it has every segment.
+    # A JSON object that maps each node ID to the position from which that node has every segment.
     takers = TextField(default="{}")
-    # A gateway found unsent changes at this time. It is null once they are on the nodes.
+    # When a gateway found unsent changes. Null once the changes are on the nodes.
     behind_since_at = BigIntegerField(null=True)
-    # This says why they could not be sent.
+    # The reason the changes couldn't be sent.
     failure = TextField(default="")
-    # The last trial of a restore began at this time.
+    # When the last restore test started.
     tried_at = BigIntegerField(null=True)
-    # A `core.database.timelines.History` as JSON, or "" if no name was given since the upgrade from 0.6.0 or earlier.
+    # A `core.database.timelines.History` as JSON, or "" if no name has been assigned since the upgrade from 0.6.0 or
+    # earlier.
     history = TextField(default="")
 
 
 class AbandonedTimeline(Table):
-    """A timeline on the nodes with changes that this database lacks."""
+    """A timeline on the nodes that has changes missing from this database."""
 
     position = TextField(primary_key=True)
-    # Its last `core.database.timelines.LogPoint` as JSON.
+    # The timeline's last `core.database.timelines.LogPoint`, as JSON.
     point = TextField()
     generation = BigIntegerField()
-    # The name of its newest restore point, or "" if none of its changes can be restored.
+    # The name of the timeline's newest restore point, or "" if none of its changes can be restored.
     restore_name = TextField()
-    # The time of its last change.
+    # The time of the timeline's last change.
     made_at = BigIntegerField()
-    # The database has its payments and revocations up to this time, which is 0 if unknown.
+    # The time up to which the database has the timeline's payments and revocations, or 0 if unknown.
     replayed_until_at = BigIntegerField()
     is_replayed = BooleanField(default=False)
-    # Admins are warned about it. They aren't if they left it by restoring an earlier point.
+    # Whether admins are warned about the timeline. False if they abandoned it by restoring an earlier point.
     is_reported = BooleanField()
     # Null while the server is read-only.
     expires_at = BigIntegerField(null=True)
-    # The row in `Backup` that protects its chunks on full nodes.
+    # The ID of the `Backup` row that protects the timeline's chunks on full nodes.
     hold_id = TextField(default="")
 
 
 class Revocation(Table):
-    """When the access of a link, key, account or the like was last ended or changed. It outlives its subject."""
+    """When access for a link, key, account or similar was last revoked or changed. Outlives its subject."""
 
-    # The subject's ID. For a takedown it is that of the link, for a block list that of its account, and for an
-    # invitation its address. `links.withdrawals` defines the subject for a linked or shared file.
+    # The subject's ID: the link ID for a takedown, the account ID for a block list, and the email address for an
+    # invitation. For linked and shared files, see `links.withdrawals`.
     subject = TextField()
     # One of `core.database.revocations.Kind`.
     kind = TextField()

@@ -1,10 +1,12 @@
-"""After a restore, take over the payments, vouchers, transactions and places to pay of a journal or a later backup.
+"""After a restore, merge in payments, vouchers, transactions and payment numbers from a journal or later backup.
 
-The replay is a monotonic merge: it only moves a payment or voucher forward in its life. So it can be repeated, and the
-order of the files does not matter. In this module, `theirs` is a row of the file, and `ours` is the database's.
+The replay is a monotonic merge: it only ever moves a payment or voucher forward in its life cycle. It can therefore be
+repeated, and the files can be applied in any order. In this module, `theirs` is a row from the file and `ours` is the
+corresponding row in the database.
 
-The file may be from a timeline that turns up after this server has accepted writes. A voucher, a transaction ID or a
-receipt number may then have been used on both. The database's payment keeps it.
+The file may come from a timeline that is discovered after this server has started accepting writes. In that case, the
+same voucher, transaction ID or receipt number may have been used on both timelines. The payment in the database keeps
+it.
 """
 
 from __future__ import annotations
@@ -38,18 +40,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.journal import Records, Row
     from cloudgrpc.meta.models import Columns, Table
 
-# A payment passes these stages in this order. One that has ended unpaid can still be completed by late money.
+# The stages of a payment, in order. A payment that ended unpaid can still be completed if the money arrives late.
 STAGE_UNPAID = 2
 STAGES = {State.PENDING: 0, State.PROCESSING: 1, State.COMPLETED: 3, State.REFUNDED: 4}
 
 
 class _Progress(NamedTuple):
-    """How far a payment has come. Of two rows, the first field in which they differ decides."""
+    """How far a payment has progressed. Two payments are compared field by field, in this order."""
 
     has_buyer: bool
-    # The operator has found a transfer's money, after which no claim follows.
+    # Whether an admin has confirmed that the transfer arrived. There can be no further claims after that.
     is_received: bool
-    # A further claim opens a refused transfer again, so it counts before the stage.
+    # A new claim reopens a rejected transfer, so the claim count takes priority over the stage.
     claim_count: int
     stage: int
     has_reference: bool
@@ -57,7 +59,7 @@ class _Progress(NamedTuple):
 
 
 def replay(records: Records) -> None:
-    """Take over the payments and vouchers that are further along than this database's. Raises: BackupUnreadable."""
+    """Merge in the payments and vouchers that are further along than ours. Raises: BackupUnreadable."""
     lift_timeouts()
     overcommit.lock_quotas()
     if not journal.is_of_this_cluster(records):
@@ -78,7 +80,10 @@ def replay(records: Records) -> None:
 
 
 def _find_duplicates(records: Records) -> dict[str, str]:
-    """Map the file's payments whose voucher or transaction a different payment has used here to the ID of that one."""
+    """Find the file's payments whose voucher or transaction is used by a different payment in the database.
+
+    Return a mapping from the file's payment ID to the database's payment ID.
+    """
     duplicates = {}
     for digest, our_id in rows(Voucher.select(Voucher.digest, Voucher.payment_id).where(Voucher.payment_id != "")):
         theirs = records.rows[Voucher].get(digest)
@@ -98,7 +103,7 @@ def _find_duplicates(records: Records) -> dict[str, str]:
 
 
 def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> Row:
-    """Return a payment as cancelled. The admin is asked about it if a different customer has the storage."""
+    """Return a cancelled copy of a payment, flagged for an admin if a different customer got the storage."""
     cancelled = {"state": State.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
     row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
     if theirs["email"] != our_payments.get(other_id, {}).get("email"):
@@ -108,7 +113,7 @@ def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> R
 
 
 def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Row]:
-    """Store the file's payments that are new or further along than ours, with their storage, and return them."""
+    """Save and return the file's payments that are new or further along than ours, and apply their storage."""
     our_payments = _our_rows(Payment, "payment_id")
     receipt_owners = {row["receipt_number"]: key for key, row in our_payments.items() if row["receipt_number"]}
     later = []
@@ -122,16 +127,16 @@ def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Ro
         elif (
             ours and ours["receipt_number"] and receipt_owners.get(row.get("receipt_number"), payment_id) != payment_id
         ):
-            # An earlier replay has given it a new number.
+            # An earlier replay gave this payment a new receipt number.
             theirs = row | {"receipt_number": ours["receipt_number"]}
         if _is_later(theirs, ours):
             later.append(theirs)
 
-    # More receipts may have been issued after the file was written, so new numbers leave a gap above its highest.
+    # More receipts may have been issued after the file was written, so leave a gap above its highest number.
     if highest_receipt := max((payment.get("receipt_number") or 0 for payment in later), default=0):
         receipt_numbers.skip_after(highest_receipt)
 
-    # The open payments come last, because each of them cancels another open one of its buyer and tier.
+    # Process open payments last, because each one cancels any other open payment for the same customer and tier.
     for theirs in sorted(later, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
         payment_id = theirs["payment_id"]
         account_id = _account_to_credit(theirs["account_id"], records)
@@ -140,7 +145,7 @@ def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Ro
         if grant and payment_id not in duplicates:
             _store_grant(grant, account_id)
         elif theirs.get("claimed_at") and theirs["days"]:
-            # An open claim extends a plan that has ended, and a refused one no longer does.
+            # An open claim extends an expired plan, and a rejected claim no longer does.
             plans.settle(account_id)
     return later
 
@@ -162,21 +167,21 @@ def _progress(payment: Row) -> _Progress:
 
 
 def _is_later(theirs: Row, ours: Row | None) -> bool:
-    """Return whether the file's row of a payment must replace ours."""
+    """Return whether the payment row from the file should replace ours."""
     if ours is None:
         return True
     if _progress(theirs) != _progress(ours):
         return _progress(theirs) > _progress(ours)
 
-    # The payment may have been completed a second time after the restore, with a higher receipt number. The buyer
-    # holds the first receipt, so the lower number wins.
+    # The payment may have been completed again after the restore, with a higher receipt number. The customer has the
+    # first receipt, so the lower number wins.
     their_receipt = theirs.get("receipt_number")
     our_receipt = ours["receipt_number"]
     return bool(their_receipt and our_receipt and their_receipt < our_receipt)
 
 
 def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
-    """Insert the file's row of a payment, or replace ours, for the buyer who has `account_id` in this database."""
+    """Insert or replace a payment from the file. `account_id` is the customer's ID in this database."""
     row = {**theirs, "account_id": account_id}
     if ours and not row["reference"]:
         row["reference"] = ours["reference"]
@@ -191,12 +196,14 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
         row["request_id"] = None
 
     if row["state"] in OPEN and row["mode"] != TRANSFER:
-        # It may have been sent to Campay after the file was written, so the gateway must ask Campay about it.
+        # The payment may have been sent to Campay after the file was written, so the gateway must check its status
+        # there.
         row |= {"state": State.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
 
     is_claimed_gift = row.get("is_gift") and row.get("transaction_key")
     if row["state"] in OPEN and not is_claimed_gift:
-        # Only one payment of a buyer and tier may be open. A cancelled one is still credited if its money arrives.
+        # A customer can only have one open payment per tier. A cancelled payment is still credited if the money
+        # arrives.
         Payment.update(state=State.CANCELLED).where(
             Payment.account_id == account_id,
             is_same_product(row["tier_id"], is_gift=bool(row.get("is_gift"))),
@@ -204,7 +211,7 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
             Payment.state.in_(OPEN),
         ).execute()
 
-    # The file holds whole rows, so the names of the columns come from it.
+    # The file contains complete rows, so take the column names from it.
     columns: Columns = {getattr(Payment, name): value for name, value in row.items()}
     if ours:
         Payment.update(columns).where(Payment.payment_id == row["payment_id"]).execute()
@@ -213,12 +220,12 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
 
 
 def _store_grant(theirs: Row, account_id: str) -> None:
-    """Replace the storage that a payment has added, and correct the account's quota by the difference."""
+    """Replace a payment's storage grant, and adjust the account's quota by the difference."""
     is_its = StorageGrant.payment == theirs["payment_id"]
     ours = StorageGrant.get_or_none(is_its)
     StorageGrant.delete().where(is_its).execute()
     StorageGrant.create(**{**theirs, "account_id": account_id})
-    # Storage with a duration counts through the account's plan, which `settle` derives again from all grants.
+    # Time-limited storage is counted through the account's plan, which `settle` recalculates from all grants.
     if theirs.get("is_timed"):
         plans.settle(account_id)
         return
@@ -228,9 +235,9 @@ def _store_grant(theirs: Row, account_id: str) -> None:
 
 
 def _account_to_credit(buyer_id: str, records: Records) -> str:
-    """Return the ID of the buyer's account in this database. One that is newer than the backup is created again."""
+    """Return the customer's account ID in this database, recreating the account if it's newer than the backup."""
     theirs = records.rows[Account].get(buyer_id)
-    # A buyer who is missing, or has no root folder, was removed and must not come back.
+    # A customer who is missing or has no root folder was removed, and must not be recreated.
     if theirs is None or not theirs["root_id"]:
         return buyer_id
     if Account.get_or_none(Account.account_id == buyer_id):
@@ -239,7 +246,7 @@ def _account_to_credit(buyer_id: str, records: Records) -> str:
     if with_same_address:
         return str(with_same_address.account_id)
 
-    # The account begins with its free storage alone, because the replay of its payments adds the rest.
+    # Start with only the free storage, because replaying the account's payments adds the rest.
     free_bytes = max(0, theirs["quota_bytes"] - _bought_bytes(buyer_id, records))
     accounts.create(theirs["email"], theirs["full_name"], free_bytes, buyer_id)
     Account.update(
@@ -260,14 +267,14 @@ def _bought_bytes(account_id: str, records: Records) -> int:
 
 
 def _lasting_bytes(grant: Row) -> int:
-    """Return what a grant adds to the quota permanently."""
+    """Return the number of bytes that a grant permanently adds to the quota."""
     if grant.get("is_timed") or grant["taken_back_at"] is not None:
         return 0
     return int(grant["storage_bytes"])
 
 
 def _take_over_vouchers(records: Records, duplicates: dict[str, str]) -> list[Row]:
-    """Store the file's vouchers that we lack, or that only the file has as redeemed or revoked, and return them."""
+    """Save and return the file's vouchers that are new, or that are only redeemed or revoked in the file."""
     our_vouchers = _our_rows(Voucher, "digest")
     later = []
     for digest, theirs in records.rows[Voucher].items():
@@ -282,7 +289,7 @@ def _take_over_vouchers(records: Records, duplicates: dict[str, str]) -> list[Ro
 
 
 def _take_over_transactions(records: Records) -> None:
-    """Store the file's used IDs and reversals, and its incoming transactions that are new or were changed later."""
+    """Save the file's used transaction IDs and reversals, and any new or more recent incoming transactions."""
     for table in (TransactionAlias, IncomingReversal):
         for theirs in records.rows[table].values():
             table.insert(**theirs).on_conflict_ignore().execute()

@@ -1,7 +1,8 @@
-"""Stop and resume all changes of a drive that moves to another server.
+"""Stop and resume writes on a cluster that is moving to another server.
 
-Two servers that both accept changes would diverge (split brain). So a drive has a generation, which works as a fencing
-token: it rises when a restored drive opens, and a server that learns of a higher generation than its own stops.
+Two servers that both accept writes would diverge (split brain). To prevent this, each cluster has a generation that
+acts as a fencing token. It increases when a restored server starts accepting writes, and a server stops when it sees a
+generation higher than its own.
 """
 
 from __future__ import annotations
@@ -15,12 +16,13 @@ from cloudgrpc.meta.models import DATABASE, Cluster
 
 
 def stop(operator: str) -> str:
-    """Refuse all changes from now on. Raises: DriveRestored, DriveReplaced.
+    """Reject all writes from now on. Raises: DriveRestored, DriveReplaced.
 
-    Return the name of the last backup if the drive was stopped before and has made that backup, and otherwise "".
+    Return the name of the final backup if the server was already stopped and has made that backup, or "" otherwise.
     """
     if is_postgres():
-        # Every changing transaction first reads this table, in `check_not_stopped`. So the lock waits for all of them.
+        # Every write transaction starts by reading this table in `check_not_stopped`, so the lock waits for all of
+        # them.
         DATABASE.execute_sql("LOCK TABLE cluster IN ACCESS EXCLUSIVE MODE")
     cluster = Cluster.get()
     if cluster.restored_at is not None:
@@ -34,30 +36,31 @@ def stop(operator: str) -> str:
 
 
 def note_last_backup(name: str) -> None:
-    """Record the backup from which another server may take over. Do nothing if the drive has resumed meanwhile."""
+    """Record the backup that another server can take over from, unless this server has since resumed."""
     Cluster.update(last_backup=name).where(Cluster.is_stopped).execute()
 
 
 def resume(operator: str, *, force: bool) -> None:
-    """Accept changes again. Raises: DriveReplaced if another server has taken over, unless `force` is set."""
+    """Accept writes again. Raises: DriveReplaced if another server has taken over, unless `force` is set."""
     cluster = locked(Cluster.select()).get()
     generation = cluster.generation
     if cluster.replaced_by:
         if not force:
             raise DriveReplaced
-        # A generation above the other server's makes that server stop in its turn.
+        # Using a higher generation than the other server makes that server stop instead.
         generation = next_generation(cluster.replaced_by, now())
     Cluster.update(is_stopped=False, last_backup="", replaced_by=0, generation=generation).execute()
     events.record(kinds.ClusterResumed(), operator=operator)
 
 
 def hear(generation: int) -> None:
-    """React to a generation that was found on the nodes. If it is later than this drive's own, stop as replaced."""
+    """Handle a generation found on the nodes. If it's higher than ours, stop and mark this server as replaced."""
     cluster = locked(Cluster.select()).get()
     if generation <= cluster.generation:
         return
     if cluster.restored_at is not None:
-        # This drive was restored, and is about to take over itself. When it opens, it rises above this generation.
+        # This server was restored and is about to take over. It moves past this generation when it starts accepting
+        # writes.
         Cluster.update(generation=generation).execute()
     elif generation > cluster.replaced_by:
         Cluster.update(is_stopped=True, replaced_by=generation).execute()

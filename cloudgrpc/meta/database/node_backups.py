@@ -1,4 +1,4 @@
-"""Record the series of moments that the nodes keep restorable: whole backups, and positions of the change log."""
+"""Track the series of restore points on the nodes, which consists of full backups and change log positions."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Series:
-    """The state of the series and of its log. `moments` has the newest first, with unfinished attempts."""
+    """The state of the backup series and its log. `moments` is newest first and includes unfinished attempts."""
 
     read_at: int
     log: ChangeLog
@@ -37,24 +37,24 @@ class Series:
 
     @property
     def base(self) -> NodeBackup | None:
-        """Return the newest finished whole backup."""
+        """Return the newest completed full backup."""
         return next((row for row in self.attempts if row.number is not None), None)
 
     @property
     def is_logged(self) -> bool:
-        """Return whether an unbroken log leads from the newest whole backup to the present position."""
+        """Return whether an unbroken log leads from the newest full backup to the current position."""
         return bool(self.base and self.log.position and self.base.log_start >= self.log.chain_start)
 
     @property
     def made_at(self) -> int:
-        """Return the moment up to which the nodes have every change, or 0 if they have no backup."""
+        """Return the time up to which the nodes have every change, or 0 if they have no backup."""
         if not self.is_logged:
             return self.base.began_at if self.base else 0
         return self.log.position_at if self.has_unsent_changes else self.read_at
 
     @property
     def lag_us(self) -> int:
-        """Return for how long a change has been waiting to become restorable from the nodes."""
+        """Return how long a change has been waiting to become restorable from the nodes."""
         since_at = self.log.behind_since_at
         if since_at is None and not self.is_logged and self.attempts:
             since_at = self.attempts[0].began_at
@@ -62,12 +62,12 @@ class Series:
 
     @property
     def has_abandoned_segment(self) -> bool:
-        """Return whether a gateway has begun a segment that no round will repeat, because no change is waiting."""
+        """Return whether a gateway started a segment that won't be retried because no changes are waiting."""
         return self.log.behind_since_at is not None and not self.has_unsent_changes
 
     @property
     def node_ids(self) -> set[str]:
-        """Return the nodes from each of which the state of `made_at` can be restored."""
+        """Return the nodes that each have everything needed to restore the state as of `made_at`."""
         if not self.base:
             return set()
         holders = set(self.base.node_ids.split(","))
@@ -79,12 +79,12 @@ class Series:
 
     @property
     def failure(self) -> str:
-        """Return the failure of the last attempt at a whole backup that has ended."""
+        """Return the failure reason from the most recent full backup attempt that has ended."""
         return next((row.failure for row in self.attempts if row.failure or row.number is not None), "")
 
     @property
     def has_failed_two_trials(self) -> bool:
-        """Return whether the last two whole backups were stored, but could not be restored."""
+        """Return whether the last two full backups were stored but couldn't be restored."""
         return sum(row.number is not None and bool(row.failure) for row in self.attempts[:2]) == 2
 
     @property
@@ -97,7 +97,7 @@ class Series:
         return max(finished, key=lambda row: row.number or 0, default=None)
 
     def intervals_until(self, moment: int, every_us: int) -> int:
-        """Count the intervals that have ended between the series' last moment and this one."""
+        """Count the intervals that ended between the latest restore point and the given time."""
         last = self.last_numbered
         if not last or not every_us:
             return 0
@@ -107,10 +107,12 @@ class Series:
 
 @dataclass(frozen=True)
 class Thinning:
-    """What the series no longer needs.
+    """The parts of the backup series that are no longer needed.
 
-    `yielding_ids`: the rows of `Backup` whose chunks full nodes may now delete. `is_past_grace`: the series is older
-    than the grace period, so no operator can still prefer what the nodes hold from before a restore.
+    `yielding_ids`: the `Backup` rows whose chunks may now be deleted by full nodes.
+
+    `is_past_grace`: whether the series is older than the grace period, so that an admin can no longer go back to what
+    the nodes have from before a restore.
     """
 
     names: set[str]
@@ -128,7 +130,7 @@ def _newest_first() -> Any:
 
 
 def intact_names(age_us: int) -> list[str]:
-    """Return the names of the moments up to this age of which no chunk was deleted."""
+    """Return the names of the restore points newer than `age_us` that still have all their chunks."""
     query = NodeBackup.select(NodeBackup.name).join(Backup, on=Backup.backup_id == NodeBackup.hold_id)
     return [name for (name,) in rows(query.where(~Backup.is_broken, Backup.made_at > now() - age_us))]
 
@@ -141,10 +143,13 @@ def begin(
     is_stopped: bool = False,
     is_last: bool = False,
 ) -> NodeBackup:
-    """Record an attempt at a whole backup, with a name beyond `after`. No log follows the last one of a move.
+    """Record a full backup attempt, with a name that sorts after `after`.
 
-    A read-only drive is refused within this transaction, because its backup would become the newest on the nodes. That
-    would outdate the last backup of a move, or hide a lost drive behind an empty one. The move passes `is_stopped`.
+    No log follows the final backup of a move.
+
+    This transaction fails on a read-only server, because its backup would become the newest one on the nodes. That
+    would supersede the final backup of a move, or hide a lost cluster's backup behind an empty one. The move itself
+    passes `is_stopped`.
 
     Raises: DriveMoving, DriveRestored.
     """
@@ -159,7 +164,7 @@ def begin(
 
 
 def note_log_end(name: str) -> str:
-    """Keep the present position, which lies after the snapshot of this backup, from being merged away. Return it."""
+    """Return the current position, which is after this backup's snapshot, and protect it from being merged."""
     position = str(change_log.locked_state().position)
     NodeBackup.update(log_end=position).where(NodeBackup.name == name).execute()
     return position
@@ -168,7 +173,10 @@ def note_log_end(name: str) -> str:
 def finish(
     name: str, hold_id: str, made: Made, node_ids: Collection[str], *, is_elsewhere: bool, every_us: int = 0
 ) -> None:
-    """Record that a whole backup lies on these nodes. `hold_id` is the row in `Backup` that protects its chunks."""
+    """Record that a full backup is stored on the given nodes.
+
+    `hold_id` is the ID of the `Backup` row that protects its chunks.
+    """
     change_log.locked_state()
     number = _next_number(series(), every_us)
     NodeBackup.update(number=number, hold_id=hold_id).where(NodeBackup.name == name).execute()
@@ -177,19 +185,25 @@ def finish(
 
 
 def note_holders(name: str, node_ids: Collection[str], *, is_elsewhere: bool) -> None:
-    """Record where a whole backup lies. `is_elsewhere`: one of the nodes runs on another machine than the gateway."""
+    """Record which nodes store a full backup.
+
+    `is_elsewhere` means that at least one of them is on a different machine from the gateway.
+    """
     change = NodeBackup.update(node_ids=",".join(sorted(node_ids)), is_elsewhere=is_elsewhere)
     change.where(NodeBackup.name == name).execute()
 
 
 def keep_position(every_us: int) -> None:
-    """Before the log goes on, add its position to the series if an interval has ended while the drive stood there."""
+    """Save the log's position as a restore point if an interval ended while the log was at that position.
+
+    Call this before the log advances.
+    """
     change_log.locked_state()
     found = series()
     log = found.log
     if not found.is_logged or log.position in found.kept_positions or not found.intervals_until(now(), every_us):
         return
-    # The state lasted from the position's snapshot until the first change after it.
+    # This state lasted from the position's snapshot until the next change.
     hold = Backup.create(backup_id=new_id(), began_at=log.position_at, made_at=log.behind_since_at or now())
     number = _next_number(found, every_us)
     NodeBackup.create(
@@ -198,7 +212,10 @@ def keep_position(every_us: int) -> None:
 
 
 def _next_number(found: Series, every_us: int) -> int:
-    """Return the number of a new moment, and let the earlier ones yield. Otherwise full nodes could free nothing."""
+    """Return the number for a new restore point, and release the chunks of the earlier ones.
+
+    Without this, full nodes could never free any space.
+    """
     recent_backups.let_yield([row.hold_id for row in found.moments])
     last = found.last_numbered
     if not last:
@@ -207,7 +224,10 @@ def _next_number(found: Series, every_us: int) -> int:
 
 
 def let_yield(name: str) -> None:
-    """Let full nodes free the chunks of a backup that nobody asked for. It only serves the log, which has gone on."""
+    """Let full nodes delete the chunks of a backup that no one requested.
+
+    Such a backup only serves as a base for the log, which has since moved on.
+    """
     recent_backups.let_yield([row.hold_id for row in _newest_first() if row.name == name])
 
 
@@ -217,7 +237,7 @@ def fail(name: str, reason: str) -> None:
 
 
 def begin_trial() -> None:
-    """Record a trial before it runs, so that one which kills the machine is not repeated at once."""
+    """Record a restore test before it runs, so a test that crashes the machine isn't retried immediately."""
     ChangeLog.update(tried_at=now()).execute()
 
 
@@ -226,14 +246,14 @@ def note_tried() -> None:
 
 
 def has_passed_since(moment: int) -> bool:
-    """Return whether a restore test has passed since then."""
+    """Return whether a restore test has passed since the given time."""
     return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTried.code).exists()
 
 
 def _last_tested_name(found: Series) -> str:
-    """Return the newest full backup that has passed a test, or else the oldest one. It may have failed a later test.
+    """Return the newest full backup that has passed a restore test, or the oldest if none has.
 
-    A test always takes the newest backup, so its time says which one it was.
+    The backup may have failed a later test. Tests always use the newest backup, so a test's time identifies its backup.
     """
     finished = [row for row in found.attempts if row.number is not None]
     for row in finished[:-1]:
@@ -244,7 +264,8 @@ def _last_tested_name(found: Series) -> str:
 
 def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
     moment = confirmed_now()
-    # While the nodes lack the present state, the series stands still, because its moments are all that is safe.
+    # Pause the rotation while the nodes don't have the current state, because the existing restore points are the only
+    # safe copies.
     is_current = found.is_logged and not found.log.failure
     intervals = found.intervals_until(moment, every_us) if is_current else 0
     erased_before = moment - retention.INTERVALS * every_us if every_us else 0
@@ -262,7 +283,8 @@ def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
     has_good_base = bool(found.base and not found.base.failure)
     names = retention.obsolete(moments, intervals)
     if any(row.name in names for row in found.attempts):
-        # A backup stays until a newer one has passed its test. The log after it still leads to the present.
+        # Keep a backup until a newer one has passed its restore test. The log that follows it still leads to the
+        # current state.
         names.discard(_last_tested_name(found))
     return Thinning(
         names=names,
@@ -272,7 +294,7 @@ def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
 
 
 def thin(every_us: int, grace_us: int) -> set[str]:
-    """Forget the moments that the series no longer needs, and return their names."""
+    """Delete the restore points that are no longer needed, and return their names."""
     change_log.locked_state()
     found = series()
     plan = plan_thinning(found, every_us, grace_us)

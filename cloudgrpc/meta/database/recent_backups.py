@@ -1,4 +1,4 @@
-"""Remember when backups were made, so that full nodes keep the chunks that a recent one refers to."""
+"""Track when backups were made, so that full nodes keep the chunks that recent backups reference."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication.models import Chunk
 
-# A running backup has taken its snapshot at most this long after it began.
+# The maximum time between the start of a backup and its snapshot.
 SNAPSHOT_US = 10 * MINUTE_US
 
 _MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + SNAPSHOT_US)
@@ -42,14 +42,15 @@ def forget_old(grace_us: int) -> None:
 
 
 def refers_to_chunk(grace_us: int) -> Any:
-    """Return the condition that a backup is younger than the grace period, and was made while a file used a chunk."""
+    """Return the condition for a backup that is within the grace period and was made while a chunk was in use."""
     return (earliest_now() - grace_us <= _MADE_AT) & was_used_in_backup()
 
 
 def was_used_in_backup() -> Any:
-    # A chunk that seems to be created after its last use was dated by a clock that was ahead.
+    # If a chunk appears to have been created after its last use, the clock was ahead when it was created.
     existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)
-    # Encryption replaces chunks of live files. The snapshot may have missed a replacement that began just before it.
+    # Encryption replaces the chunks of live files. The snapshot may have missed a replacement that started just before
+    # it.
     was_used = Chunk.unreferenced_at + Case(None, [(Chunk.is_sealed, 0)], MINUTE_US) >= Backup.began_at
     return existed & was_used
 

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc import config
 
-# A migration has dropped or renamed these. The snapshot or reset of a database with an earlier schema must find them.
+# Tables that a migration has dropped or renamed. Snapshots and resets of a database with an older schema must still
+# find them.
 FORMER_TABLES = ["journal_change", "money_change", "wanted_copy"]
 OURS = [*(name_of(table) for table in TABLES), *FORMER_TABLES, "schema_step", schema.COPYING]
 
@@ -29,13 +30,13 @@ OURS = [*(name_of(table) for table in TABLES), *FORMER_TABLES, "schema_step", sc
 class Holdings:
     accounts: int
     files: int
-    # This is the size of all versions.
+    # The total size of all versions.
     file_bytes: int
     payments: int
-    # This counts the completed payments with real money.
+    # The number of completed payments that used real money.
     live_payments: int
     nodes: int
-    # These nodes are online on other machines.
+    # The IDs of online nodes on other machines.
     far_nodes: list[str]
 
     @property
@@ -65,7 +66,7 @@ def holdings() -> Holdings:
 
 @contextmanager
 def opened(settings: config.Database, folder: Path) -> Iterator[None]:
-    """Connect this process to PostgreSQL if `settings` name a host, otherwise to SQLite in `folder`.
+    """Connect this process to PostgreSQL if `settings` has a host, or otherwise to SQLite in `folder`.
 
     Raises: DatabaseUnavailable.
     """
@@ -73,7 +74,7 @@ def opened(settings: config.Database, folder: Path) -> Iterator[None]:
     if settings.host:
         engine = peewee.PostgresqlDatabase(settings.name, **connection.parameters(settings, "reset-database"))
     else:
-        # Foreign keys stay off, because SQLite would check them for every deleted row.
+        # Leave foreign keys off, because SQLite would check them for every deleted row.
         engine = peewee.SqliteDatabase(
             str(folder / db.SQLITE_FILE), pragmas=db.DURABLE, timeout=db.LOCK_WAIT_S, lock_type="IMMEDIATE"
         )
@@ -89,10 +90,10 @@ def opened(settings: config.Database, folder: Path) -> Iterator[None]:
 
 
 def reset(database: str) -> None:
-    """Drop all of CloudGrpc's tables and no others. `database` names the database in errors. Raises: DatabaseInUse."""
+    """Drop all CloudGrpc tables and no others. `database` is the name to use in errors. Raises: DatabaseInUse."""
     with DATABASE.obj.atomic():
         if db.is_postgres():
-            # A gateway that starts meanwhile waits for this lock, and then finds an empty database.
+            # A gateway that starts during the reset waits for this lock, then finds an empty database.
             _do(f"SELECT pg_advisory_xact_lock({schema.LOCK})")
         check_unused(database)
         drop_tables()
@@ -110,7 +111,7 @@ def drop_tables() -> None:
 def check_unused(database: str) -> None:
     """Check that no other program is connected to PostgreSQL.
 
-    SQLite needs no check here, because a running gateway locks the folder of the database.
+    SQLite doesn't need this check, because a running gateway locks the database folder.
 
     Raises: DatabaseInUse.
     """

@@ -1,4 +1,4 @@
-"""Keep a restored database read-only until an operator has reconciled it with the nodes and with Campay."""
+"""Keep a restored database read-only until an admin has reconciled it with the nodes and Campay."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ if TYPE_CHECKING:
     from cloudgrpc.core.payments.payment_states import Listed
 
 FILES_TOLD = 100
-# Failed and cancelled payments from the 30 days before the backup may have succeeded at Campay since.
+# Payments that failed or were cancelled in the 30 days before the backup may have since succeeded at Campay.
 LOOK_BACK_US = 30 * 24 * 3600 * 1_000_000
 
-# No other system knows of vouchers and transfers, so only the change log can bring them up to date.
+# Vouchers and transfers aren't recorded in any other system, so only the change log can bring them up to date.
 IS_OF_CAMPAY = Payment.mode.not_in([VOUCHER, TRANSFER])
 
 
 @dataclass(frozen=True)
 class RestoreState:
     cluster_id: str
-    # This is None if the database accepts writes.
+    # None if the database accepts writes.
     restored_at: int | None
     backup_made_at: int | None
     generation: int
@@ -54,27 +54,27 @@ class RestoreState:
 class Reconciliation:
     """The progress of checking the database against the nodes and Campay after a restore."""
 
-    # This is None if the database accepts writes again.
+    # None once the database accepts writes again.
     restored_at: int | None
     backup_made_at: int
     nodes_waiting: list[str]
     lost: consistency.Lost
-    # Campay has not finished this many payments.
+    # The number of payments that Campay is still processing.
     payments_waiting: int
-    # This many payments wait for an operator.
+    # The number of payments that need an admin's attention.
     payments_attention: int
-    # Campay's list of payments was compared with this database.
+    # Whether Campay's payment list has been compared with this database.
     is_compared: bool
-    # The gateway has a Campay account, which it needs to compare payments.
+    # Whether the gateway has a Campay account, which it needs to compare payments.
     sells: bool
     payments_unknown: list[str]
-    # This many files on the nodes were stored after the backup.
+    # The number of files on the nodes that were stored after the backup.
     files_unknown: int
     # The time of a newer state on the nodes, which the admin can restore instead.
     newer_state_at: int | None
 
     def waiting(self) -> str:
-        """Describe what must still be checked, or return "" if everything was checked."""
+        """Describe the remaining checks, or return "" if there are none."""
         nodes = self.nodes_waiting
         words = [f"{', '.join(nodes)} must be checked"] if nodes else []
         if not self.is_compared and self.sells:
@@ -103,7 +103,7 @@ def _state() -> Any:
 
 @prepared.exists
 def is_restored() -> Any:
-    """Return whether the database is read-only after a restore, except for operators."""
+    """Return whether the database is read-only after a restore. Admins can still make changes."""
     return Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False))
 
 
@@ -123,22 +123,23 @@ def check_not_stopped() -> None:
 
 
 def check_writable() -> None:
-    """Raises: DriveMoving, DriveRestored."""
+    """Check that the server accepts writes. Raises: DriveMoving, DriveRestored."""
     check_not_stopped()
     if is_restored():
         raise DriveRestored
 
 
 def contents() -> str:
-    """Name what the database has that a restore would destroy, or return "" if it is empty."""
+    """Describe the data that a restore would destroy, or return "" if the database is empty."""
     tables = ((Account, "accounts"), (Node, "nodes"), (Payment, "payments"))
     return next((what for table, what in tables if table.select().exists()), "")
 
 
 def await_backup(cluster_id: str) -> None:
-    """Let an empty database stand in for the lost one of this cluster, read-only, until a backup is restored.
+    """Make an empty database a read-only placeholder for the cluster's lost one until a backup is restored.
 
-    A node that knows the cluster secret has named that cluster. It can then register, and its backups can be read.
+    The cluster ID comes from a node that knows the cluster secret. That node can then register, so that its backups can
+    be read.
     """
     locked(Cluster.select()).get()
     if not contents() and not is_restored():
@@ -147,7 +148,7 @@ def await_backup(cluster_id: str) -> None:
 
 
 def await_other_cluster(cluster_id: str) -> bool:
-    """Forget the registered nodes, and wait for this cluster's backup instead. Return False if it's too late."""
+    """Remove the registered nodes and wait for this cluster's backup instead. Return False if it's too late."""
     locked(Cluster.select()).get()
     if not awaits_backup():
         return False
@@ -164,7 +165,7 @@ def awaits_backup() -> Any:
 
 
 def reconciliation(*, sells: bool) -> Reconciliation:
-    """Return what has been checked since the restore. `sells` says that the gateway has a Campay account.
+    """Return the progress of the checks since the restore. `sells` means the gateway has a Campay account.
 
     Raises: NotRestored, BackupAwaited.
     """
@@ -177,11 +178,13 @@ def reconciliation(*, sells: bool) -> Reconciliation:
 
 
 def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> Reconciliation:
-    """Accept writes again. With `force`, this works even if checks are missing.
+    """Accept writes again. With `force`, do so even if some checks are incomplete.
 
-    The checks are an inventory of each node and the comparison of payments with Campay. `sells` says that the gateway
-    has a Campay account. The drive gets a higher generation, so a former server that still runs stops when it sees it.
-    Other timelines on the nodes expire after `grace_us`. Raises: NotRestored, BackupAwaited, NotReconciled.
+    The checks are an inventory of each node and a comparison of payments with Campay. `sells` means the gateway has a
+    Campay account. The generation is increased, so if the old server is still running, it stops when it sees the new
+    generation. Other timelines on the nodes expire after `grace_us`.
+
+    Raises: NotRestored, BackupAwaited, NotReconciled.
     """
     row = locked(Cluster.select()).get()
     if row.restored_at is None:
@@ -194,7 +197,7 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
         raise NotReconciled(waiting=waiting)
     Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
-    # This row stands for the restored backup and all later ones, which the operator may still want instead.
+    # This row represents the restored backup and all later ones, which the admin may still want to restore instead.
     hold = Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
     abandoned_timelines.start_expiry(grace_us, hold.backup_id)
     reconciled = kinds.ClusterReconciled(
@@ -208,12 +211,12 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
 
 
 def _start_grace_periods(restored_at: int) -> None:
-    """Start the grace period of chunks that were stored after the backup.
+    """Start the grace period for chunks that were stored after the backup.
 
-    By accepting writes, the operator confirms that these chunks belong to this cluster.
+    By allowing writes, the admin confirms that these chunks belong to this cluster.
 
-    The grace period starts only now. Until now, the operator could still have restored a later backup that needs these
-    chunks. The same applies to the chunks of uploads that were running when the backup was made.
+    The grace period can't start any earlier, because until now the admin could have restored a later backup that needs
+    these chunks. The same applies to chunks from uploads that were in progress when the backup was made.
     """
     moment = now()
     Stray.update(first_seen_at=moment).where(Stray.doomed_at.is_null()).execute()
@@ -222,13 +225,13 @@ def _start_grace_periods(restored_at: int) -> None:
 
 
 def adopt_unknown_files() -> None:
-    """Give each unknown file on the nodes a row as an unused chunk, because too many stop garbage collection."""
+    """Record each unknown file on the nodes as an unused chunk, since having too many stops garbage collection."""
     moment = now()
     Chunk.insert_from(
         _unknown_strays().select(Stray.chunk_id, Value(0), Value(""), Value(moment), Value(moment)).distinct(),
         [Chunk.chunk_id, Chunk.length, Chunk.checksum, Chunk.created_at, Chunk.unreferenced_at],
     ).execute()
-    # Compare again, so that the warning about the unknown files ends.
+    # Trigger a new inventory to clear the warning about unknown files.
     Node.update(inventory_at=None).where(~Node.is_collecting).execute()
 
 
@@ -242,7 +245,7 @@ def doubtful(backup_made_at: int) -> Any:
     """Return the condition for payments whose state at Campay may differ from the backup."""
     is_recent = Payment.created_at > backup_made_at - LOOK_BACK_US
     has_traces = Payment.is_unclear | Payment.reference.is_null(False)
-    # This matches a rebuilt payment that an operator has closed.
+    # Matches a rebuilt payment that an admin has closed.
     is_settled = (Payment.account_id == "") & Payment.look_at.is_null()
     may_succeed_late = Payment.state.in_(CREDITABLE) & is_recent & has_traces & ~is_settled
     return IS_OF_CAMPAY & ((Payment.state == State.PROCESSING) | may_succeed_late)
@@ -266,10 +269,10 @@ def was_restored_within(age_us: int) -> bool:
 
 
 def note_compared(transactions: Sequence[Listed], mode: str) -> list[str]:
-    """Record that Campay's list of payments since the backup was compared with the database.
+    """Record that Campay's list of payments since the backup has been compared with the database.
 
-    `transactions` are those in the list that name one of our payments. Each one that is not in the database becomes a
-    payment. Return their IDs.
+    `transactions` contains the list items that refer to one of our payments. Create a payment for each one that is
+    missing from the database, and return the IDs of those payments.
     """
     row = locked(Cluster.select()).get()
     unknown = [one for one in transactions if rebuilding.add(one, mode)]
@@ -289,10 +292,10 @@ def _described(amount_xaf: int | None, phone: str, reference: str | None) -> str
 
 
 def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconciliation:
-    """Collect what has been checked since the restore, and what was found lost or unknown.
+    """Collect the progress of the checks since the restore, and any lost or unknown data that they found.
 
-    A node is checked once an inventory has compared its files with the restored database. A payment without an account
-    was rebuilt from Campay's list. `sells` says that the gateway has a Campay account.
+    A node counts as checked once an inventory has compared its files with the restored database. Payments without an
+    account were rebuilt from Campay's list. `sells` means the gateway has a Campay account.
     """
     waiting = Node.inventory_at.is_null() | (Node.inventory_at < restored_at)
     nodes = rows(Node.select(Node.node_id).where(waiting).order_by(Node.node_id))
@@ -311,7 +314,7 @@ def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconcili
         lost=consistency.lost(FILES_TOLD),
         payments_waiting=int(payments),
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
-        # Without a Campay account and without payments, there is nothing to compare.
+        # There's nothing to compare if there's no Campay account and no Campay payments.
         is_compared=_is_compared(restored_at) or (not sells and not Payment.select().where(IS_OF_CAMPAY).exists()),
         sells=sells,
         payments_unknown=unknown,

@@ -1,8 +1,8 @@
-"""End or suspend the links, shares and accounts that a restore brought back.
+"""Revoke or suspend the links, shares and accounts that a restore brought back.
 
-A backup cannot know what was ended after it. Usually `revocation_replay` learns that from the nodes. If they have no
-journal, a later backup file can tell. Without one, an operator can suspend everything that the backup holds, and owners
-resume what they still want.
+A backup doesn't include revocations made after it. Usually `revocation_replay` reads those from the nodes. If the nodes
+have no journal, a later backup file can be used instead. Failing that, an admin can suspend everything in the backup,
+and owners can then resume what they still want.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ if TYPE_CHECKING:
 
     Row = Mapping[str, Any]
 
-# This reason marks the accounts that `suspend` has disabled.
+# The reason that identifies accounts disabled by `set_suspended`.
 SUSPENDED = "it is being checked after a restore from a backup"
 
 TOO_LATE = "You can only apply a newer backup after a restore, while the server is still read-only."
-# The columns that a later backup corrects, after the key.
+# Each table's key column, followed by the columns that are corrected from a later backup.
 TERMS = {
     "share": ("share_id", "permission", "until_at", "is_suspended"),
     "link": (
@@ -53,7 +53,11 @@ TERMS = {
 
 @dataclass(frozen=True)
 class Selection:
-    """`user`: only what this account owns, by ID or address. `with_accounts`: also the accounts themselves."""
+    """Selects which restored links, shares and accounts to include.
+
+    `user`: an account ID or email address, to select only what that account owns. `with_accounts`: whether to include
+    the accounts themselves.
+    """
 
     user: str = ""
     with_accounts: bool = False
@@ -81,7 +85,7 @@ class Access:
 
 @dataclass(frozen=True)
 class Later:
-    """What a later backup says. `rows`: the columns of TERMS that it has, by table and key."""
+    """The data read from a later backup. `rows` contains the available `TERMS` columns, by table and key."""
 
     header: Header
     rows: dict[str, dict[str, Row]]
@@ -96,13 +100,13 @@ def backup_made_at() -> int:
 
 
 def count(selection: Selection, *, is_suspended: bool) -> Counts:
-    """Count what came from the backup, and is suspended or works. Raises: NotRestored, UserUnknown."""
+    """Count the restored items that match `is_suspended`. Raises: NotRestored, UserUnknown."""
     found = _from_backup(selection, is_suspended=is_suspended)
     return Counts(**{f"{kind}s": table.select().where(which).count() for kind, (table, which) in found.items()})
 
 
 def page(selection: Selection, after: tuple[str, str] | None, limit: int) -> list[Access]:
-    """Return what came from the backup, ordered by kind and ID. Raises: NotRestored, UserUnknown."""
+    """Return a page of restored items, ordered by kind and ID. Raises: NotRestored, UserUnknown."""
     last_kind, last_id = after or ("", "")
     found: list[Access] = []
     for kind, (table, which) in _from_backup(selection).items():
@@ -117,9 +121,10 @@ def page(selection: Selection, after: tuple[str, str] | None, limit: int) -> lis
 
 
 def set_suspended(selection: Selection, operator: str, *, is_suspended: bool) -> Counts:
-    """Suspend or resume what came from the backup, and count the changes.
+    """Suspend or resume the restored items, and return how many changed.
 
-    An account is suspended by disabling it with the reason SUSPENDED. Only such accounts are enabled again.
+    Accounts are suspended by disabling them with the reason `SUSPENDED`. Only accounts with that reason are re-enabled.
+
     Raises: NotRestored, UserUnknown.
     """
     changed = {}
@@ -138,7 +143,12 @@ def set_suspended(selection: Selection, operator: str, *, is_suspended: bool) ->
 
 
 def read_later(file: BinaryIO) -> Later:
-    """Read a backup whose digest the caller has checked. This needs no database. Raises: BackupUnreadable."""
+    """Read a later backup, without accessing the database.
+
+    The caller must already have verified the file's digest.
+
+    Raises: BackupUnreadable.
+    """
     header = None
     found: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
     for part in restoring.parts_of(file):
@@ -172,7 +182,7 @@ def apply_later(later: Later, operator: str) -> Counts:
     except (*restoring.UNFIT, KeyError, TypeError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
     _remove_members(later)
-    # The later backup may have taken links down or restored them, and their reports must agree with that.
+    # Links may have been taken down or reinstated in the later backup, so update their reports to match.
     reports.follow_links()
     for batch in tree.batches([key for key, row in later.rows["account"].items() if row.get("are_links_suspended")]):
         Account.update(are_links_suspended=True).where(Account.account_id.in_(batch)).execute()
@@ -225,17 +235,20 @@ def _tighten_share(restored: Row, later: Row) -> Row:
 
 
 def _remove_members(later: Later) -> None:
-    """Take out of albums with links what was taken out later. Others stay, as the restore may be meant for them."""
+    """Remove the members that were later removed from albums that have links.
+
+    Other albums are left alone, because the restore may have been meant to bring their members back.
+    """
     linked = AlbumMember.select(AlbumMember.member_id).where(AlbumMember.album.in_(Link.select(Link.album)))
     for batch in tree.batches([one for (one,) in rows(linked) if one not in later.rows["album_member"]]):
         AlbumMember.delete().where(AlbumMember.member_id.in_(batch)).execute()
 
 
 def _disable(later: Later) -> int:
-    """Disable accounts instead of closing or moving them, because the restore may be meant to undo that.
+    """Disable accounts that are missing, closed or disabled in the later backup, or have a different email.
 
-    This concerns each account that the later backup lacks, or has as closed, disabled or with another address. Return
-    how many were disabled.
+    The accounts are only disabled, not closed or given the new email address, because the restore may have been meant
+    to undo those changes. Return the number disabled.
     """
     is_enabled = Account.disabled_at.is_null() | (Account.disabled_reason == SUSPENDED)
     query = Account.select(Account.account_id, Account.email, Account.closes_at).where(is_enabled, users.IS_NOT_REMOVED)
@@ -256,7 +269,10 @@ def _disable(later: Later) -> int:
 
 
 def _from_backup(selection: Selection, *, is_suspended: bool | None = None) -> dict[str, tuple[Any, Any]]:
-    """Return table and condition for each kind, in alphabetical order. `is_suspended`: None for both."""
+    """Return the table and condition for each kind, in alphabetical order.
+
+    If `is_suspended` is None, match both suspended and active items.
+    """
     made_at = backup_made_at()
     owner_id = selection.user and users.find(selection.user).account_id
     found: dict[str, tuple[Any, Any]] = {}
@@ -275,7 +291,7 @@ def _from_backup(selection: Selection, *, is_suspended: bool | None = None) -> d
 
 
 def _listed(kind: str) -> Any:
-    """Return a query for the fields of `Access` after `kind`, with the entry's ID in place of its path."""
+    """Return a query for the `Access` fields after `kind`, with the entry ID in place of the path."""
     if kind == "account":
         return Account.select(Account.account_id, Account.email, Account.disabled_at, *[Value("")] * 3)
     query: Any

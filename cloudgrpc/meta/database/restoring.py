@@ -35,16 +35,16 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
 PIECE_BYTES = 1 << 20
-# Clients that followed events before the restore have seen higher numbers than the backup's last one. New events must
-# get numbers above those.
+# Clients that were following events before the restore have seen event numbers above the last one in the backup. New
+# events must be numbered higher still.
 NUMBERS_PASSED_OVER = 1_000_000
 NUMBERED_SINCE = "0016_photos_and_devices"
 LOGGED_SINCE = "0021_lasting"
 UNFIT = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
-# Their rows from before the restore stay.
+# Tables whose existing rows survive a restore.
 KEEPS_EXISTING: frozenset[type[Table]] = frozenset({ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, Invitation})
-# Nobody knows how many entries were created after the backup. Skipping more would soon leave the 31 bits that phone
-# apps prefer: these figures use a hundredth of them for a backup of yesterday.
+# We don't know how many entries were created after the backup. Skipping more would soon exceed the 31 bits that phone
+# apps prefer. With these values, restoring a day-old backup uses 1% of that range.
 SKIPPED = 5_000_000
 SKIPPED_PER_S = 200
 
@@ -52,9 +52,9 @@ SKIPPED_PER_S = 200
 @dataclass(frozen=True)
 class Restored:
     cluster_id: str
-    # The backup was made at this time.
+    # When the backup was created.
     made_at: int
-    # This counts the rows of each table.
+    # Row count per table.
     rows: dict[str, int]
 
 
@@ -67,22 +67,25 @@ def check_empty() -> None:
 
 
 def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: bool = False) -> Restored:
-    """Restore a backup whose digest the caller has checked. `operator` is the name of the admin key.
+    """Restore a backup. The caller must have verified its digest.
 
-    `with_keys`: the nodes have nothing later, so the access keys are restored too.
-    `is_move`: nothing has changed since the backup.
-    The drive is read-only afterwards, until an operator has reconciled it. Numbers that may have been given out after
-    the backup are skipped. A move has lost nothing, so it keeps its receipt numbers, fingerprint and admin keys.
-    Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (without that key, files could not be read).
+    `operator` is the name of the admin key. `with_keys` also restores the access keys, and is set when the nodes have
+    nothing newer. `is_move` means that nothing has changed since the backup.
+
+    Afterwards the server is read-only until an admin reconciles it. Numbers that may have been issued after the backup
+    are skipped. A move loses no data, so it keeps its receipt numbers, fingerprint and admin keys.
+
+    Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (files would be unreadable without that key).
     """
     lift_timeouts()
     _lock_tables()
     check_empty()
     if not is_postgres():
-        # SQLite cannot pause them, and would mark every row. The restored drive's first backup creates them again.
+        # SQLite can't disable triggers, so they would mark every row. The first backup after the restore recreates
+        # them.
         schema.drop_marking_triggers()
     own_keys = [name for (name,) in rows(AdminKey.select(AdminKey.name))]
-    # An empty database still has rows from the gateway's first start, and from nodes that wait.
+    # Even an empty database has rows from the gateway's first start and from waiting nodes.
     for table in (Event, Cluster, Node, Certificate):
         table.delete().execute()
     try:
@@ -100,7 +103,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)
     schema.fill_derived()
-    # The log of an unchanged drive may have ended months ago, although nothing after its end was lost.
+    # If nothing has changed, the log may have ended months ago without anything having been lost since.
     age_us = now() - header.made_at
     lost_us = min(age_us, DAY_US) if with_keys and LOGGED_SINCE in header.schema else age_us
     has_numbers = NUMBERED_SINCE in header.schema
@@ -120,26 +123,29 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
 
 
 def skip_lost_changes(lost_us: int, *, has_numbers: bool = True) -> None:
-    """Make up for a period of lost changes: never reuse its numbers, and tell sync apps to keep their newer files."""
+    """Account for a period of lost changes.
+
+    Numbers from that period are never reused, and sync apps are told to keep their newer files.
+    """
     _skip_lost_numbers(lost_us, has_numbers=has_numbers)
     receipt_numbers.skip_lost(lost_us)
     Cluster.update(fingerprint=new_id()).execute()
 
 
 def _lock_tables() -> None:
-    """Lock the tables against other gateways until the transaction ends. SQLite has only one writer anyway."""
+    """Lock out other gateways until the transaction ends. SQLite only allows one writer anyway."""
     if is_postgres():
-        # Other transactions that want to lock the cluster's row must wait here. Otherwise they would find it deleted.
+        # Other transactions that lock the cluster row must wait here, or they would find the row deleted.
         DATABASE.execute_sql(f"LOCK TABLE {name_of(Cluster)} IN EXCLUSIVE MODE")
         names = ", ".join(name_of(table) for table in KEPT)
         DATABASE.execute_sql(f"LOCK TABLE {names} IN SHARE ROW EXCLUSIVE MODE")
 
 
 def _insert_all(loader: bulk_loading.Loader, file: BinaryIO, *, is_move: bool) -> tuple[Header | None, dict[str, int]]:
-    """Insert all rows of a backup, and return its header and the number of rows of each table.
+    """Insert all rows from a backup, and return its header and the row count per table.
 
-    The tables in MOVED, such as sessions, exist only in the last backup before a move, and only a move restores them.
-    `retired.convert` turns the rows of older releases into those of today's tables.
+    The tables in `MOVED`, such as sessions, only appear in the final backup before a move, and only a move restores
+    them. `retired.convert` converts rows from older releases to the current schema.
     """
     header = None
     counts = {name_of(table): 0 for table in KEPT}
@@ -147,8 +153,8 @@ def _insert_all(loader: bulk_loading.Loader, file: BinaryIO, *, is_move: bool) -
         if isinstance(part, Header):
             header = part
             check_schema(header)
-        # The cluster's row comes before these tables. If it says that the drive was stopped, this is such a last
-        # backup, and its MOVED tables are skipped. In any other backup, `_put` refuses them.
+        # The cluster row comes before these tables. If it says that the server was stopped, this is the final backup
+        # before a move, and its `MOVED` tables are skipped. In any other backup, `_put` rejects them.
         elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
             for converted in retired.convert(part):
                 _put(loader, converted, WITH_KEYS + MOVED if is_move else WITH_KEYS)
@@ -157,12 +163,12 @@ def _insert_all(loader: bulk_loading.Loader, file: BinaryIO, *, is_move: bool) -
 
 
 def parts_of(file: BinaryIO, *, with_empty: bool = False) -> Iterator[Header | TableRows]:
-    """Yield the header and the rows of a backup, as `backup_format.read` does. Raises: BackupUnreadable."""
+    """Yield a backup's header and rows, like `backup_format.read`. Raises: BackupUnreadable."""
     return read(_pieces(file), with_empty=with_empty)
 
 
 def _pieces(file: BinaryIO) -> Iterator[bytes]:
-    """Yield the file in pieces, without the digest at its end."""
+    """Yield the file in pieces, excluding the trailing digest."""
     left = file.seek(0, 2) - SEAL_BYTES
     file.seek(0)
     while left > 0:
@@ -174,7 +180,9 @@ def _pieces(file: BinaryIO) -> Iterator[bytes]:
 
 
 def check_schema(header: Header) -> None:
-    """Refuse a backup from a newer version. An older one may lack columns, which get their defaults or are filled in.
+    """Reject a backup from a newer version.
+
+    An older backup may be missing columns, which get their defaults or are backfilled.
 
     Raises: BackupUnreadable.
     """
@@ -188,9 +196,11 @@ def check_schema(header: Header) -> None:
 
 
 def _put(loader: bulk_loading.Loader, part: TableRows, tables: list[type[Table]]) -> None:
-    """Insert a part of a backup, if it belongs to one of `tables` and names only known columns, each once.
+    """Insert part of a backup, provided its table is in `tables` and its columns are known and unique.
 
-    The names come from the file and become part of the SQL, so they must be checked. Raises: BackupUnreadable.
+    The names come from the file and end up in SQL, so they must be validated.
+
+    Raises: BackupUnreadable.
     """
     known = {name_of(table): table for table in tables}
     table = known.get(part.heading.table)
@@ -203,7 +213,7 @@ def _put(loader: bulk_loading.Loader, part: TableRows, tables: list[type[Table]]
 
 
 def _begin_anew(header: Header) -> str:
-    """Update rows that were right when the backup was made, but may be wrong now. Return the cluster's ID."""
+    """Reset state that may have become stale since the backup, and return the cluster ID."""
     moment = now()
     Cluster.update(
         restored_at=moment,
@@ -222,9 +232,9 @@ def _begin_anew(header: Header) -> str:
 
 
 def reset_unfinished_work(made_at: int) -> None:
-    """Stop trusting the deletions, uploads and payments that were under way at this time, as they may have finished."""
-    # Copies that were about to be deleted may be gone by now, or may have been created again. They are marked as bad,
-    # so that they only count after they have been read and verified.
+    """Reset deletions, uploads and payments that were in progress at `made_at` and may have finished since."""
+    # Copies that were marked for deletion may since have been deleted or recreated. Mark them as bad, so that they only
+    # count once they've been read and verified.
     needed = Chunk.select(SQL("1")).where((Chunk.chunk_id == Copy.chunk) & Chunk.unreferenced_at.is_null())
     Copy.update(state="bad").where((Copy.state == "doomed") & fn.EXISTS(needed)).execute()
     for (upload_id,) in rows(Upload.select(Upload.upload_id).where(Upload.state == "open")):
@@ -236,7 +246,7 @@ def reset_unfinished_work(made_at: int) -> None:
 
 
 def _update_sequence_and_statistics() -> None:
-    """Update PostgreSQL's sequence of event IDs and the statistics by which it plans queries."""
+    """Update PostgreSQL's event ID sequence and query planner statistics."""
     if not is_postgres():
         return
     last: Any = Event.select(fn.COALESCE(fn.MAX(Event.event_id), 0)).scalar()
@@ -245,10 +255,11 @@ def _update_sequence_and_statistics() -> None:
 
 
 def _skip_lost_numbers(age_us: int, *, has_numbers: bool) -> None:
-    """Continue above the numbers that were given after the backup. Without `has_numbers`, move all entries there.
+    """Skip past the entry numbers that were issued after the backup.
 
-    These are the numbers by which sync apps identify entries, and no number may get a second meaning. `age_us` is the
-    backup's age. `has_numbers` is false for a backup from before the migration NUMBERED_SINCE.
+    Sync apps identify entries by number, so a number must never be reused. `age_us` is the backup's age. `has_numbers`
+    is false if the backup predates the `NUMBERED_SINCE` migration, in which case all entries are renumbered above the
+    skipped range.
     """
     highest = int(Entry.select(fn.MAX(Entry.entry_number)).scalar() or 0)
     last = max(highest, Cluster.get().last_entry_number) + SKIPPED + max(age_us, 0) * SKIPPED_PER_S // 10**6

@@ -1,6 +1,7 @@
-"""Convert the rows of older backups whose tables or columns the schema no longer has.
+"""Convert rows from older backups whose tables or columns are no longer in the schema.
 
-A migration moves such data inside a database. A restore begins with today's schema, so it needs these conversions.
+In a live database, a migration moves this data. A restore starts from the current schema, so it needs these conversions
+instead.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 RETIRED_TABLES = {"wanted_copy"}
 RETIRED_COLUMNS = {
-    # The jobs of waiting previews and mails follow from the other columns, see `schema.fill_derived`.
+    # Jobs for pending previews and emails are derived from the other columns. See `schema.fill_derived`.
     "media": {"attempts", "due_at"},
     "notice": {"due_at", "has_failed"},
     "listed_notice": {"sms_due_at"},
@@ -29,12 +30,12 @@ RETIRED_COLUMNS = {
     "rewind": {"worked_at"},
 }
 
-# Version 0.4.0 marked a video that it had given up by more attempts than this.
+# In version 0.4.0, a higher attempt count meant that it had given up on the video.
 MAX_ATTEMPTS_OF_WANTED_COPY = 3
 
 
 def convert(part: TableRows) -> Iterator[TableRows]:
-    """Yield a part of a backup as rows of today's tables."""
+    """Yield part of a backup, converted to the current schema."""
     table = part.heading.table
     if table not in RETIRED_TABLES and not RETIRED_COLUMNS.get(table, set()) & set(part.heading.columns):
         yield part
@@ -48,7 +49,7 @@ def convert(part: TableRows) -> Iterator[TableRows]:
 
 
 def _jobs_in(table: str, rows: list[Row]) -> list[Row]:
-    """Return the jobs that version 0.4.0 kept in these rows."""
+    """Return the jobs that version 0.4.0 stored in these rows."""
     if table == "wanted_copy":
         return [_video_job(row) for row in rows if row["attempts"] <= MAX_ATTEMPTS_OF_WANTED_COPY]
     if table == "listed_notice":

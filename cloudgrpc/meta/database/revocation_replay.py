@@ -1,11 +1,11 @@
-"""After a restore, revoke again what a journal or a later backup has revoked.
+"""After a restore, reapply the revocations recorded in a journal or a later backup.
 
-For each subject the last writer wins: a revocation is applied only if it is later than the one that the database has.
-So a replay can be repeated, the order of the files does not matter, and what an operator decides after the restore
-stays. Links and shares only become stricter, as `core.database.revocations` explains. Decisions about accounts and
-takedowns are also undone if they were undone later.
+The last writer wins for each subject: a revocation is only applied if it's newer than the one in the database. This
+makes replays idempotent and independent of file order, and preserves an admin's decisions made after the restore. Links
+and shares can only become stricter (see `core.database.revocations`). Decisions about accounts and takedowns that were
+later reversed are reversed here too.
 
-Each function for a kind returns whether it has changed anything.
+Each kind of revocation has a handler, which returns whether it changed anything.
 """
 
 from __future__ import annotations
@@ -49,17 +49,19 @@ MOVED = "its email address was changed after the restored backup was created"
 
 
 def replay(records: Records, *, unseen_after_at: int = 0) -> None:
-    """Apply the revocations that are later than this database's. Raises: BackupUnreadable.
+    """Apply the revocations that are newer than those in this database.
 
-    `unseen_after_at`: the time at which the file's timeline and this database went separate ways, or 0. Anyone who has
-    changed a subject here since then didn't know of the file's later revocations, so their change can't undo one.
+    `unseen_after_at` is when the file's timeline diverged from this database, or 0. Anyone who changed a subject in
+    this database after that didn't know about the file's later revocations, so their change can't override one.
+
+    Raises: BackupUnreadable.
     """
     lift_timeouts()
     overcommit.lock_quotas()
     if not journal.is_of_this_cluster(records):
         return
 
-    # The database has forgotten older revocations, so it cannot tell whether a later one has replaced them.
+    # Older revocations have been purged from the database, so we can't tell whether they were superseded.
     oldest_at = revocations.oldest_kept_at()
     changed = Counter[str]()
     try:
@@ -83,9 +85,9 @@ def replay(records: Records, *, unseen_after_at: int = 0) -> None:
 
 
 def replay_within_restore(files: Sequence[Records]) -> None:
-    """Apply revocations in the transaction of a restore, so that nothing that was revoked works even for a moment.
+    """Apply revocations inside the restore transaction, so that revoked access never works, even briefly.
 
-    A file that does not fit must not prevent the restore. The next replay reports it, and keeps the drive read-only.
+    A conflicting file mustn't block the restore. The next replay reports it and keeps the server read-only.
     """
     for records in files:
         with suppress(BackupUnreadable), DATABASE.atomic():
@@ -93,7 +95,7 @@ def replay_within_restore(files: Sequence[Records]) -> None:
 
 
 def count_replayed(backup_made_at: int) -> dict[str, int]:
-    """Count by kind what the replays have changed since the restore of the backup of this time."""
+    """Count the changes made by replays, by kind, since restoring the backup from `backup_made_at`."""
     total = Counter[str]()
     for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
         total.update(json.loads(event.details)["by_kind"])
@@ -101,14 +103,14 @@ def count_replayed(backup_made_at: int) -> dict[str, int]:
 
 
 def _order(revocation: Row) -> tuple[bool, int]:
-    """Put withdrawn files last, so that no owner is asked to check a link or share that a later revocation ends."""
+    """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway."""
     return revocation["kind"] in {Kind.LINKED_FILE, Kind.SHARED_FILE}, revocation["recorded_at"]
 
 
 def _apply_to_takedown(link_id: str, records: Records) -> bool:
-    """Give a link's report, its takedown and the blocked contents the state that they have in the file.
+    """Set a link's abuse report, takedown and blocked contents to their state in the file.
 
-    An operator takes a link down after a report of abuse. This also undoes a takedown that was lifted later.
+    An admin takes down a link after an abuse report. If the takedown was later lifted, this lifts it too.
     """
     later = records.rows[Report].get(link_id)
     if later is None or not Account.get_or_none(Account.account_id == later["account_id"]):
@@ -131,16 +133,17 @@ def _restrict_by_takedown(link_id: str, records: Records) -> bool:
 
 
 def _apply_to_account(account_id: str, records: Records) -> bool:
-    """Close, disable or move an account as the file says, or undo that. `later` is its row in the file.
+    """Close, disable or change the email address of an account to match the file, or reverse those changes.
 
-    An account that an operator has suspended after the restore is not enabled.
+    `later` is the account's row in the file. An account that an admin suspended after the restore isn't re-enabled.
     """
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     if account is None:
         return False
     later = records.rows[Account].get(account_id)
     if later is None or not later["root_id"]:
-        # A removal cannot be undone, and the restore may be meant to undo this one. So the operator decides.
+        # Removing an account is irreversible, and the restore may be meant to bring this one back. Let the admin
+        # decide.
         _disable(account, REMOVED)
         return True
 
@@ -157,7 +160,7 @@ def _apply_to_account(account_id: str, records: Records) -> bool:
 
 
 def _restrict_account(account_id: str, records: Records) -> bool:
-    """Disable, close or suspend an account as the file says, but lift nothing and keep its email address."""
+    """Disable, close or suspend an account to match the file. Never lift a restriction or change its email."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     if account is None:
         return False
@@ -176,7 +179,7 @@ def _restrict_account(account_id: str, records: Records) -> bool:
 
 
 def _access_columns(account_id: str) -> list[tuple[object, ...]]:
-    """Return the columns of an account that decide who can use it."""
+    """Return the account columns that control access to it."""
     query = Account.select(Account.email, Account.closes_at, Account.disabled_at, Account.are_links_suspended)
     return rows(query.where(Account.account_id == account_id))
 
@@ -188,7 +191,7 @@ def _disable(account: Account, reason: str) -> None:
 
 
 def _move(account: Account, email: str) -> None:
-    """Move an account to its later address, because somebody else may read the mail of the earlier one."""
+    """Switch an account to its newer email address, because someone else may have access to the old one."""
     if Account.get_or_none(Account.email == email):
         _disable(account, MOVED)
     else:
@@ -197,15 +200,15 @@ def _move(account: Account, email: str) -> None:
 
 
 def _end_sessions(account: Account) -> None:
-    """End the sessions that began between the restore and a late replay."""
+    """Sign out any sessions that started between the restore and a delayed replay."""
     Session.delete().where(Session.account == account.account_id).execute()
 
 
 def _apply_to_link(link_id: str, records: Records) -> bool:
-    """Give a link the stricter of its restored and its later terms.
+    """Apply the stricter of a link's restored and later terms.
 
-    Delete it if the file lacks it, or if the two sets of terms have no right in common. A selection that is then left
-    without a link is deleted too.
+    Delete the link if it's missing from the file, or if the two sets of terms have no permission in common. Any
+    selection left without a link is deleted too.
     """
     link = Link.get_or_none(Link.link_id == link_id)
     if link is None:
@@ -217,7 +220,7 @@ def _apply_to_link(link_id: str, records: Records) -> bool:
         albums.drop_unlinked(link.account_id)
         return True
 
-    # Without its later count, a link that was used up would give its downloads again.
+    # Without the later download count, a link that had reached its limit would allow downloads again.
     downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
     Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
     return bool(terms != links.terms_of(link) or downloads != link.downloads)
@@ -233,7 +236,7 @@ def _suspend_link(subject: str, _records: Records) -> bool:
 
 
 def _apply_to_share(share_id: str, records: Records) -> bool:
-    """Delete a share that the file lacks, or give it the lesser permission and the earlier end of both states."""
+    """Delete a share that's missing from the file, or else apply the stricter permission and earlier expiry."""
     share = Share.get_or_none(Share.share_id == share_id)
     if share is None:
         return False
@@ -248,7 +251,7 @@ def _apply_to_share(share_id: str, records: Records) -> bool:
 
 
 def _report_shared_file(subject: str, _records: Records) -> bool:
-    """Tell the owner of a file that is back in a share. `withdrawals` explains why the share itself goes on."""
+    """Notify the owner that a file is back in a share. See `withdrawals` for why the share stays active."""
     entry = withdrawals.entry_shared_again(subject)
     if entry is None:
         return False
@@ -257,7 +260,7 @@ def _report_shared_file(subject: str, _records: Records) -> bool:
 
 
 def _apply_to_block_list(account_id: str, records: Records, *, may_unblock: bool = True) -> bool:
-    """Block the people whom the account blocks in the file. An unblocked person waits to be accepted again."""
+    """Make the account's block list match the file. Anyone who is unblocked has to be accepted again."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     later = records.rows[Account].get(account_id)
     if account is None or later is None or not later["root_id"]:
@@ -291,7 +294,7 @@ def _remove_passkey(passkey_id: str, _records: Records) -> bool:
 
 
 def _revoke_certificate(serial: str, records: Records) -> bool:
-    """Store the whole row, because a certificate from after the backup is accepted unless it is listed as revoked."""
+    """Store the whole row: a certificate issued after the backup is accepted unless it's listed as revoked."""
     later = records.rows[Certificate].get(serial)
     if later is None:
         return False
@@ -324,8 +327,8 @@ APPLY: dict[Kind, Callable[[str, Records], bool]] = {
     Kind.INVITATION: _withdraw_invitation,
 }
 
-# The part of a revocation that still applies if this database has a later change of the same subject. With the other
-# kinds, that later change has ended the same thing again.
+# Handlers for the part of a revocation that still applies when this database has a later change to the same subject.
+# For the other kinds, that later change has already revoked the same thing.
 RESTRICT: dict[Kind, Callable[[str, Records], bool]] = {
     Kind.TAKEDOWN: _restrict_by_takedown,
     Kind.ACCOUNT: _restrict_account,

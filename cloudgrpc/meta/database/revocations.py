@@ -1,10 +1,11 @@
-"""Record that somebody's access has ended or changed, so that the restore of an earlier backup cannot undo it.
+"""Record that someone's access was revoked or changed, so that restoring an earlier backup can't undo it.
 
-A revocation is a tombstone with a time. It only names its subject, such as a link. The change log
-carries it together with the subject's present row. If that row is missing, the subject has ended. `revocation_replay`
-applies both after a restore.
+A revocation is a timestamped tombstone that only identifies its subject, such as a link. The change log ships it along
+with the subject's current row. A missing row means that the subject was deleted. After a restore, `revocation_replay`
+applies both.
 
-Sessions need no revocation, because every restore ends them all. A named admin key keeps its row when it's revoked.
+Sessions don't need revocations, because every restore signs everyone out. A named admin key keeps its row when it's
+revoked.
 """
 
 from __future__ import annotations
@@ -20,19 +21,20 @@ from cloudgrpc.meta.db import now
 if TYPE_CHECKING:
     from cloudgrpc.core.database.revocations import Kind
 
-# Backups hold the revocations of this period. So the newest backup can also correct the restore of a much older one.
+# How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
+# older one.
 KEPT_US = 90 * DAY_US
 
 
 def note(kind: Kind, subject: str) -> None:
-    """Record, in its transaction, a change of what a subject may access. Undoing a revocation is such a change, too."""
-    # The time must rise with each change, even if the clock was set back.
+    """Record a change to a subject's access, in the same transaction. This includes undoing a revocation."""
+    # The timestamp must increase with each change, even if the clock was set back.
     moment = max(now(), recorded_at(kind, subject) + 1)
     store(kind, subject, moment)
 
 
 def store(kind: Kind, subject: str, moment: int) -> None:
-    """Record a revocation with this time."""
+    """Record a revocation with the given timestamp."""
     insertion = Revocation.insert(kind=kind.value, subject=subject, recorded_at=moment)
     key = [Revocation.subject, Revocation.kind]
     insertion.on_conflict(conflict_target=key, update={"recorded_at": moment}).execute()

@@ -1,8 +1,8 @@
-"""React when the nodes have changes that this database lacks, as after a host's snapshot was put back or a failover.
+"""Handle nodes having changes that this database lacks, such as after a host snapshot rollback or a failover.
 
     the timeline on the nodes is                   this server
     of a higher generation                         stops, because another server has taken over
-    of this generation, and well ahead             becomes read-only as after a restore, until an admin has chosen
+    of this generation, and well ahead             becomes read-only, as after a restore, until an admin decides
     of this generation, and a few seconds ahead    continues
     of a lower generation                          continues, because an admin has already chosen this database
 
@@ -51,15 +51,16 @@ if TYPE_CHECKING:
     from cloudgrpc.core.database.timelines import Divergence
     from cloudgrpc.meta.database.journal import Records
 
-# The change log doesn't cover these, so nobody knows which were used up or ended since. A restore drops them too.
+# The change log doesn't cover these credentials, so we can't tell which have since been used or revoked. A restore
+# drops them too.
 UNLOGGED_CREDENTIALS = (Session, OtpChallenge, Proof, MailedCode, OperatorLink, Invite)
 
-# What describes the running gateways and their admins, and so outlasts the replacement of the data.
+# Tables that describe the running gateways and their admins, and so survive when the data is replaced.
 KEPT_ON_REPLACEMENT = frozenset({Cluster, ChangeLog, Clock, Lease, NamedLock, AlertLog, AdminKey, ConsoleSignOut})
 
 
 def record(divergence: Divergence, grace_us: int, retention_us: int) -> bool:
-    """Record a timeline, and protect the server against what it lacks. Return False if that was already done."""
+    """Record a timeline and protect the server against the missing changes. Return False if already known."""
     cluster = locked(Cluster.select()).get()
     log = change_log.locked_state()
     point = divergence.point
@@ -76,14 +77,14 @@ def record(divergence: Divergence, grace_us: int, retention_us: int) -> bool:
     else:
         if is_same_generation:
             restoring.skip_lost_changes(FAILOVER_US)
-            # This database's next segment must outrank the lost ones.
+            # This database's next segment must sort after the lost ones.
             change_log.new_point(after=point.position)
         _abandon(divergence, max(divergence.made_at, log.created_at), grace_us, retention_us)
     return True
 
 
 def resume(operator: str, grace_us: int, *, force: bool) -> None:
-    """Do as `moving.resume`, and abandon the changes that another server has made meanwhile."""
+    """Call `moving.resume`, and abandon any changes that another server made in the meantime."""
     cluster = locked(Cluster.select()).get()
     moving.resume(operator, force=force)
     if cluster.replaced_by or abandoned_timelines.undecided():
@@ -94,24 +95,29 @@ def resume(operator: str, grace_us: int, *, force: bool) -> None:
 
 
 def replay(records: Records, unseen_after_at: int) -> None:
-    """Apply the revocations and payments of a recorded timeline, see `revocation_replay`. Raises: BackupUnreadable."""
-    # Revocations come first, because a customer is found by an email address that one of them may have changed.
+    """Apply a recorded timeline's revocations and payments. See `revocation_replay`.
+
+    Raises: BackupUnreadable.
+    """
+    # Replay revocations first, because customers are looked up by email address, which a revocation may change.
     revocation_replay.replay(records, unseen_after_at=unseen_after_at)
     money_replay.replay(records)
 
 
 def expire_timelines() -> None:
-    """End the warnings about expired timelines, and let garbage collection delete the chunks that only they used."""
+    """Clear warnings about expired timelines, and let garbage collection delete chunks that only they used."""
     if abandoned_timelines.end_reports():
         restore_mode.adopt_unknown_files()
 
 
 def clear_for_restore() -> Records:
-    """Delete the data of a read-only server, in the transaction that restores a newer state.
+    """Delete a read-only server's data, inside the transaction that restores a newer state.
 
-    Return its payments and revocations, some of which may be newer still. Raises: NoNewerState.
+    Return its payments and revocations, some of which may be even newer than that state.
+
+    Raises: NoNewerState.
     """
-    # The restore would otherwise ask for this later, and have the deletion run twice.
+    # Otherwise the restore would request this later, and the deletion would run twice.
     require_temp_files()
     lift_timeouts()
     locked(Cluster.select()).get()
@@ -146,12 +152,12 @@ def _empty_sqlite_tables(names: list[str]) -> None:
 
 
 def _wait_for_admin(divergence: Divergence, state_at: int) -> None:
-    """Treat the database as a backup from `state_at` that was just restored."""
+    """Treat the database as if it had just been restored from a backup made at `state_at`."""
     lift_timeouts()
     Cluster.update(restored_at=now(), backup_made_at=state_at).execute()
     Node.update(inventory_at=None).execute()
     change_log.begin_after_restore()
-    # A day's worth of numbers is ample, and the replay continues the receipts above the last one that was issued.
+    # A day's worth of numbers is plenty, and the replay moves receipt numbers past the last one issued.
     restoring.skip_lost_changes(min(now() - state_at, DAY_US))
     restoring.reset_unfinished_work(state_at)
     # A customer may have paid since a countdown to deletion began.
@@ -167,7 +173,7 @@ def _abandon(divergence: Divergence, abandoned_at: int, grace_us: int, retention
         backup_id=new_id(),
         began_at=divergence.made_at,
         made_at=moment,
-        # Garbage collection has had time to delete chunks that only the timeline uses.
+        # Garbage collection may already have deleted chunks that only this timeline uses.
         is_broken=moment - abandoned_at > grace_us,
     )
     expires_at = expiry(abandoned_at, moment, grace_us, retention_us)

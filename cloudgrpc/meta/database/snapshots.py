@@ -1,9 +1,11 @@
-"""Take a snapshot of the whole database before an upgrade, and roll back to it if the upgrade fails.
+"""Take a snapshot of the entire database before an upgrade, and roll back to it if the upgrade fails.
 
-Unlike a restored backup, the database is then exactly as it was, with its sessions, keys and open uploads. SQLite is
-copied with its backup API, and PostgreSQL table by table with COPY. The database may have any known schema, so this
-module uses plain SQL instead of the models. Call its functions while no gateway runs, and all but `put_back_sqlite`
-inside `resetting.opened`.
+Unlike restoring a backup, this leaves the database exactly as it was, including sessions, keys and open uploads. SQLite
+is copied with its backup API, and PostgreSQL table by table with COPY. The database may be at any known schema version,
+so this module uses raw SQL instead of the models.
+
+Only call these functions while no gateway is running. All except `put_back_sqlite` must be called inside
+`resetting.opened`.
 """
 
 from __future__ import annotations
@@ -27,18 +29,18 @@ if TYPE_CHECKING:
 
 SEQUENCES = "SELECT sequencename, last_value FROM pg_sequences WHERE schemaname = current_schema() AND last_value > 0"
 
-# In a snapshot of PostgreSQL, this file lists the tables, the applied migrations and the values of the sequences.
+# The file in a PostgreSQL snapshot that lists its tables, applied migrations and sequence values.
 FACTS_FILE = "facts.json"
 
-# These tables hold the credentials with which devices sign in.
+# Tables containing the credentials that devices sign in with.
 KEY_TABLES = ("access_key", "passkey")
 
-# This context turns a driver's errors into peewee's, for the calls that bypass peewee.
+# A context manager that converts driver errors to peewee errors, for calls that bypass peewee.
 _PEEWEE_ERRORS: Any = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
 
 def save(folder: Path) -> None:
-    """Write a snapshot into an empty folder. The caller must flush it to the disk."""
+    """Write a snapshot to an empty folder. The caller must flush it to disk."""
     with _PEEWEE_ERRORS:
         if db.is_postgres():
             _save_postgres(folder)
@@ -52,16 +54,16 @@ def _save_sqlite(folder: Path) -> None:
 
 
 def put_back_sqlite(folder: Path, data_folder: Path) -> None:
-    """Move the snapshot in a folder into the place of the closed database. The caller must flush that to the disk.
+    """Replace the closed database with the snapshot in `folder`. The caller must flush the change to disk.
 
-    Renaming needs no free space. A reserve would not do, because ext4 gives its last blocks only to root.
+    Renaming doesn't need free space. Reserving space wouldn't work, because ext4 only lets root use its last blocks.
     """
     snapshot = folder / db.SQLITE_FILE
     database = data_folder / db.SQLITE_FILE
-    # An interrupted rollback has moved it already.
+    # An interrupted rollback has already moved the snapshot.
     if not snapshot.exists():
         return
-    # SQLite would apply the log of the replaced database to the snapshot.
+    # Otherwise SQLite would apply the old database's write-ahead log to the snapshot.
     for ending in ("-wal", "-shm"):
         (data_folder / f"{db.SQLITE_FILE}{ending}").unlink(missing_ok=True)
     flush_folder(data_folder)
@@ -75,7 +77,7 @@ def put_back_sqlite(folder: Path, data_folder: Path) -> None:
 
 
 def _save_postgres(folder: Path) -> None:
-    """Write one file for each table, and FACTS_FILE with what is needed to create the schema again."""
+    """Write one file per table, plus `FACTS_FILE` with the information needed to recreate the schema."""
     with DATABASE.obj.atomic():
         db.lift_timeouts()
         tables = resetting.existing_tables()
@@ -88,7 +90,7 @@ def _save_postgres(folder: Path) -> None:
 
 
 def put_back_postgres(folder: Path) -> None:
-    """Drop all tables, migrate to the snapshot's schema, and load its rows and sequences, in one transaction."""
+    """In a single transaction, drop all tables, migrate to the snapshot's schema and load its rows and sequences."""
     tables, migrations, sequences = json.loads((folder / FACTS_FILE).read_text())
     with _PEEWEE_ERRORS, DATABASE.obj.atomic():
         db.lift_timeouts()
@@ -109,13 +111,13 @@ def put_back_postgres(folder: Path) -> None:
         for table, name, definition in foreign_keys:
             DATABASE.execute_sql(f"ALTER TABLE {table} ADD CONSTRAINT {name} {definition}")
 
-        # A sequence is only ever moved forward, so that it hands out no number twice.
+        # Sequences only ever move forward, so that no number is issued twice.
         for name, value in sequences.items():
             DATABASE.execute_sql("SELECT setval(%s, GREATEST(%s, nextval(%s)))", (name, value, name))
 
 
 def _load_table(table: str, path: Path) -> None:
-    """Replace the rows of a table. Its triggers stay off, because the snapshot already contains their effects."""
+    """Replace a table's rows with triggers disabled, since the snapshot already includes their effects."""
     DATABASE.execute_sql(f"ALTER TABLE {table} DISABLE TRIGGER USER; TRUNCATE {table}")
     with path.open("rb") as file:
         DATABASE.obj.cursor().copy_expert(f"COPY {table} FROM STDIN", file)
@@ -123,7 +125,7 @@ def _load_table(table: str, path: Path) -> None:
 
 
 def created_since(moment_us: int) -> list[int]:
-    """Count what going back to a moment would lose: the versions of files, the accounts and the completed payments."""
+    """Count the file versions, accounts and completed payments that rolling back to `moment_us` would lose."""
 
     def count_later(table: str, column: str) -> int:
         query = f"SELECT COUNT(*) FROM {table} WHERE {column} > {moment_us:d}"  # noqa: S608 - our own names
@@ -137,14 +139,14 @@ def created_since(moment_us: int) -> list[int]:
 
 
 def read_keys() -> dict[str, list[dict[str, Any]]]:
-    """Return the rows of the access keys and passkeys by table, so that devices can keep them across a restore."""
+    """Return the access key and passkey rows by table, so that devices can keep their keys across a restore."""
     return {name: list(_table(name).select().dicts()) for name in KEY_TABLES}
 
 
 def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
-    """Insert the rows of `read_keys` into a restored database.
+    """Insert the rows returned by `read_keys` into a restored database.
 
-    That database may be older than the keys. So leave out the tables, columns and accounts that it does not have.
+    The database may be older than the keys, so any tables, columns and accounts that it doesn't have are skipped.
     """
     with DATABASE.obj.atomic():
         account_ids = {
@@ -160,7 +162,7 @@ def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
 
 
 def _table(name: str) -> Any:
-    """Return a table with the columns that it has in this database, which may differ from those of its model."""
+    """Return a table with its actual columns in this database, which may differ from the model's."""
     return peewee.Table(name, _columns(name)).bind(DATABASE.obj)
 
 

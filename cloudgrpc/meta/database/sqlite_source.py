@@ -1,4 +1,4 @@
-"""Read a SQLite database as it was at one moment, to copy it to PostgreSQL."""
+"""Read a consistent snapshot of a SQLite database, for copying to PostgreSQL."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
 Row = tuple[Any, ...]
 
-# All tables except the list of schema steps, which each database creates for itself, and SQLite's own ones.
+# All tables except SQLite's internal tables and the migration list, which each database creates for itself.
 OWN_TABLES = "name <> 'schema_step' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'"
 
 
 @dataclass(frozen=True)
 class Heading:
-    """A table with its columns and the columns of its primary key, in the order of the key."""
+    """A table's name, columns and primary key columns (in key order)."""
 
     table: str
     columns: tuple[str, ...]
@@ -32,7 +32,7 @@ class Heading:
 
 
 class Source:
-    """A snapshot of the database from the moment when it was opened."""
+    """A snapshot of the database, taken when it was opened."""
 
     def __init__(self, path: Path) -> None:
         """Open the database. Raises: LocalFile if it is not a gateway's database."""
@@ -41,8 +41,8 @@ class Source:
         except sqlite3.Error as error:
             raise LocalFile(path=path, reason=error) from error
         try:
-            # A killed gateway may leave changes in the -wal file. This writes them into the database file, whose date
-            # is then that of the last change.
+            # A gateway that was killed may have left changes in the -wal file. Checkpoint them into the database file,
+            # so that its modification time reflects the last change.
             self._ask("PRAGMA fullfsync = 1")
             self._ask("PRAGMA wal_checkpoint(TRUNCATE)")
             self._ask("PRAGMA query_only = 1")
@@ -65,14 +65,14 @@ class Source:
             return int(self._ask(f"SELECT COUNT(*) FROM {heading.table}")[0][0])  # noqa: S608 - a table of its own
 
     def after(self, heading: Heading, rowid: int, limit: int) -> tuple[list[Row], int]:
-        """Return up to `limit` rows that come after `rowid`, and the rowid of the last one."""
+        """Return up to `limit` rows after `rowid`, and the last row's rowid."""
         query = f"SELECT {', '.join(heading.columns)}, rowid FROM {heading.table}"  # noqa: S608 - a table of its own
         with _translated_errors():
             found = self._ask(f"{query} WHERE rowid > ? ORDER BY rowid LIMIT ?", (rowid, limit))
         return [row[:-1] for row in found], found[-1][-1] if found else rowid
 
     def in_order(self, heading: Heading, batch: int) -> Iterator[list[Row]]:
-        """Yield all rows in batches, ordered by key, with texts ordered by their bytes."""
+        """Yield all rows in batches, ordered by primary key. Text is compared bytewise."""
         query = f"SELECT {', '.join(heading.columns)} FROM {heading.table}"  # noqa: S608 - a table of its own
         with _translated_errors():
             cursor = self._connection.execute(f"{query} ORDER BY {', '.join(heading.key)}")

@@ -1,1 +1,1 @@
-"""Manage the keys in the database, and encrypt data that was stored before encryption was switched on."""
+"""Manage the keys in the database, and encrypt data that was stored before encryption was enabled."""

@@ -1,4 +1,4 @@
-"""Count the accounts that need each master key, and wrap their keys again after a rotation."""
+"""Count the accounts that need each master key, and rewrap account keys after a rotation."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ ID_DIGITS = 8
 
 @dataclass(frozen=True)
 class KeyUse:
-    """The use of a master key. `accounts` counts the account keys that it wraps.
+    """How a master key is used. `accounts` is the number of account keys that it wraps.
 
-    `is_current` means that it wraps new keys, and `is_here` that this process has it.
+    `is_current` means that it's used to wrap new keys. `is_here` means that this process has the key.
     """
 
     key_id: str
@@ -36,7 +36,10 @@ class KeyUse:
 
 
 def uses() -> list[KeyUse]:
-    """Return the use of all master keys, the current one first. This reads all accounts, so only operators call it."""
+    """Return the usage of each master key, current key first.
+
+    This scans all accounts, so it's only called for admins.
+    """
     key_id: Any = fn.SUBSTR(Account.wrapped_key, 1, ID_DIGITS)
     query = Account.select(key_id, fn.COUNT(Account.account_id)).where(Account.wrapped_key != "").group_by(key_id)
     needed: dict[str, int] = dict(rows(query))
@@ -48,7 +51,7 @@ def uses() -> list[KeyUse]:
 def behind(after: str, limit: int) -> list[str]:
     """Return the IDs of accounts whose keys are still wrapped with an older master key.
 
-    The IDs are in order and begin after `after`. This reads all accounts.
+    The IDs are sorted and start after `after`. This scans all accounts.
     """
     key_id: Any = fn.SUBSTR(Account.wrapped_key, 1, ID_DIGITS)
     is_behind = (Account.wrapped_key != "") & (key_id != sealing.keyring().current)
@@ -57,9 +60,9 @@ def behind(after: str, limit: int) -> list[str]:
 
 
 def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
-    """Wrap the keys of these accounts with the current master key. The keys themselves do not change.
+    """Rewrap these accounts' keys with the current master key. The account keys themselves don't change.
 
-    Return how many were wrapped again, and how many could not be, because they are damaged or their old master key is
+    Return the number of keys rewrapped, and the number that failed because they're damaged or their old master key is
     missing.
     """
     ring = sealing.keyring()
@@ -74,7 +77,8 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
         except (MasterKeyMissing, KeyDamaged):
             stuck += 1
         else:
-            # If the account was removed meanwhile, this updates nothing: its key must stay deleted.
+            # If the account has been removed in the meantime, this updates nothing, so its key stays deleted as it
+            # must.
             done += _rewrap(account_id, old, fresh)
     if done:
         events.record(kinds.KeysRewrapped(key_id=ring.current, accounts=done), by="")

@@ -1,11 +1,12 @@
-"""Encrypt data that was stored before encryption was switched on.
+"""Encrypt data that was stored before encryption was enabled.
 
-version without a key    -> It and all versions that share its chunks get one data key, wrapped for each owner.
-upload without a key     -> The digest in its record, which answers a retry, is encrypted with a key of its own.
-plain chunk              -> An encrypted chunk with another ID replaces it in all its extents at once.
+- A version without a key gets one data key together with all versions that share its chunks, wrapped for each owner.
+- An upload without a key gets its own key, to encrypt the digest that its record keeps for responding to retries.
+- An unencrypted chunk is replaced in all its extents atomically by an encrypted chunk with a new ID.
 
-The new chunk is recorded as unreferenced before it is sent, so garbage collection deletes it if the replacement fails.
-The old chunk is unreferenced after the replacement. Running downloads can read it until the grace period ends.
+The new chunk is recorded as unreferenced before it's sent, so garbage collection deletes it if the replacement fails.
+After the replacement, the old chunk is unreferenced, but downloads in progress can still read it until the grace period
+ends.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ from cloudgrpc.meta.transfers.models import Upload
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# These conditions must be written exactly as in the partial indexes. Otherwise SQLite does not use the indexes.
+# These conditions must be written exactly as in the partial indexes, or SQLite won't use the indexes.
 NO_KEY = SQL("wrapped_key = ''")
 HAS_ANSWER = SQL("digest <> ''")
 PLAIN = SQL("NOT is_sealed")
@@ -46,7 +47,7 @@ PLAIN = SQL("NOT is_sealed")
 
 @dataclass(frozen=True)
 class Look:
-    """The state of the work: whether data is left to encrypt, and whether an event has recorded the beginning."""
+    """Encryption progress: whether any data is left to encrypt, and whether the start event has been recorded."""
 
     is_left: bool
     is_begun: bool
@@ -54,7 +55,7 @@ class Look:
 
 @dataclass(frozen=True)
 class Plain:
-    """An unencrypted chunk that must be encrypted. `holders` are the nodes with good copies."""
+    """A chunk that still needs to be encrypted. `holders` lists the nodes that have good copies."""
 
     chunk_id: str
     length: int
@@ -70,9 +71,9 @@ class Plain:
 
 @dataclass(frozen=True)
 class Page:
-    """Some unencrypted chunks, without those whose versions have no data key yet.
+    """A page of unencrypted chunks, excluding those whose versions don't have a data key yet.
 
-    The next page begins after the chunk ID `last`, which is "" at the end.
+    The next page starts after the chunk ID `last`, which is "" on the last page.
     """
 
     chunks: list[Plain]
@@ -81,7 +82,7 @@ class Page:
 
 @dataclass(frozen=True)
 class Sealed:
-    """The encrypted replacement of a chunk, and the nodes that have confirmed it."""
+    """A chunk's encrypted replacement, and the nodes that have confirmed storing it."""
 
     chunk_id: str
     checksum: str
@@ -90,7 +91,7 @@ class Sealed:
 
 @dataclass(frozen=True)
 class Copies:
-    """The number of copies that a new chunk should have (`wanted`), and the number that it must have (`quorum`)."""
+    """The target (`wanted`) and minimum (`quorum`) number of copies for a new chunk."""
 
     wanted: int
     quorum: int
@@ -98,9 +99,9 @@ class Copies:
 
 @dataclass(frozen=True)
 class _Sharer:
-    """A version that shares chunks with a given version, or that version itself.
+    """A version that shares chunks with a given version, or the given version itself.
 
-    `is_owned` means that its account still exists. `owners_key` is the account's wrapped key, "" if it has none.
+    `is_owned` means that its account still exists. `owners_key` is the account's wrapped key, or "" if it has none.
     """
 
     version_id: str
@@ -116,13 +117,13 @@ def look() -> Look:
 
 
 def begin() -> None:
-    """Record once that encryption of existing data has begun."""
+    """Record that encryption of existing data has started, unless that's already recorded."""
     if Cluster.update(sealing_since_at=now()).where(Cluster.sealing_since_at.is_null()).execute():
         events.record(kinds.SealingBegun(), by="")
 
 
 def end() -> bool:
-    """Record that everything is encrypted. Return False if something is left."""
+    """Record that everything is encrypted. Return False instead if unencrypted data remains."""
     if look().is_left:
         return False
     if Cluster.update(sealing_since_at=None).where(Cluster.sealing_since_at.is_null(False)).execute():
@@ -132,16 +133,17 @@ def end() -> bool:
 
 @prepared.rows(str)
 def versions(after: str, limit: int) -> Any:
-    """Return the IDs of versions without a key, in order, beginning after `after`."""
+    """Return the sorted IDs of versions without a data key, starting after `after`."""
     query = Version.select(Version.version_id).where(NO_KEY, Version.version_id > after)
     return query.order_by(Version.version_id).limit(limit)
 
 
 def give_key(version_id: str) -> int:
-    """Give one data key to a version and to all versions that share its chunks. Return how many of them had no key.
+    """Assign a single data key to a version and all versions that share its chunks.
 
-    Return 0 if the version was deleted. Return 0 too if another owner got a copy of the file before all drives were
-    locked. The caller then tries again later. Raises: MasterKeyMissing, KeyDamaged.
+    Return the number of versions that didn't have a key. Return 0 if the version has been deleted, or if another owner
+    got a copy of the file before all the drives were locked, in which case the caller retries later. Raises:
+    MasterKeyMissing, KeyDamaged.
     """
     owners = {one.owner_id for one in _sharers(version_id)}
     tree.lock(owners)
@@ -161,22 +163,24 @@ def give_key(version_id: str) -> int:
         wrapped = keys[one.owner_id].wrap(data_key)
         digest = Seal(data_key).close_digest(one.digest)
         given += _give_key(one.version_id, wrapped_key=wrapped, digest=digest)
-        # The thumbnail is dropped, because it is not encrypted.
+        # Delete the thumbnail, because it isn't encrypted.
         drop_thumbnail(one.version_id)
     return given
 
 
 @prepared.rows(str)
 def answers(after: str, limit: int) -> Any:
-    """Return the IDs of finished uploads whose records have an unencrypted digest, in order and after `after`."""
+    """Return the sorted IDs of finished uploads with an unencrypted digest, starting after `after`."""
     query = _plain_answers().select(Upload.upload_id)
     return query.where(Upload.upload_id > after).order_by(Upload.upload_id).limit(limit)
 
 
 def seal_answer(upload_id: str) -> int:
-    """Encrypt the digest in the record of a finished upload. Return 1, or 0 if the record was deleted.
+    """Encrypt the digest in a finished upload's record. Return 1, or 0 if the record has been deleted.
 
-    That record answers a client that retries its commit. It gets a data key of its own, wrapped with the owner's key.
+    The record is used to respond when a client retries its commit. It gets its own data key, wrapped with the owner's
+    key.
+
     Raises: MasterKeyMissing, KeyDamaged.
     """
     row = _answer(upload_id)
@@ -190,10 +194,10 @@ def seal_answer(upload_id: str) -> int:
 
 
 def chunks(after: str, limit: int) -> Page:
-    """Return the next unencrypted chunks that files need, in the order of their IDs.
+    """Return the next page of unencrypted chunks that files still use, sorted by ID.
 
-    Each comes with the position and the data key with which it must be encrypted. A chunk is left out while its
-    versions have no key, or disagree on either.
+    Each chunk includes the position and data key to encrypt it with. A chunk is skipped while its versions have no key,
+    or disagree on the position or the key.
     """
     query = _plain_chunks().select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id > after)
     found = rows(query.order_by(Chunk.chunk_id).limit(limit))
@@ -211,31 +215,33 @@ def chunks(after: str, limit: int) -> Page:
 
 
 def plan(chunk_id: str, length: int, *, is_sealed: bool = True) -> None:
-    """Record a new chunk before it is sent to nodes, so that garbage collection finds it after a crash."""
+    """Record a new chunk before sending it to nodes, so garbage collection can find it after a crash."""
     _plan(chunk_id, length, now(), is_sealed)
 
 
 def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
-    """Replace an unencrypted chunk by its encrypted form in all versions that use it. Return whether this was possible.
+    """Replace an unencrypted chunk with its encrypted form in every version that uses it.
 
-    If it was not, garbage collection deletes the new chunk. It is possible under these conditions:
+    Return whether the swap succeeded. If it didn't, garbage collection deletes the new chunk. All of these must be
+    true:
 
-    - Files still need the old chunk. All versions that use it have the same data key, and their drives are locked.
-    - The new chunk was recorded less than the grace period ago. Later, its files could be deleted as unknown ones.
-    - The new chunk has at least `copies.quorum` copies. It also has as many copies as are readable of the old chunk, or
-      `copies.wanted` if that is less.
+    - Files still use the old chunk. All versions that use it have the same data key, and their drives are locked.
+    - The new chunk was recorded within the grace period. After that, its files could be deleted as unknown.
+    - The new chunk has at least `copies.quorum` copies. It also has as many copies as the old chunk has readable ones,
+      or `copies.wanted` if that's lower.
 
     Raises: MasterKeyMissing, KeyDamaged.
     """
     owners = {owner_id for *_, owner_id, _, _ in _named(plain.chunk_id)}
     tree.lock(owners)
     locked_chunks = {row[0]: row[1:] for row in _lock_chunks(plain.chunk_id, sealed.chunk_id)}
-    # The new chunk has been unreferenced since `plan` recorded it, so that column tells when it was planned.
+    # The new chunk has been unreferenced ever since `plan` recorded it, so `unreferenced_at` is the time it was
+    # planned.
     _, planned_at = locked_chunks.get(sealed.chunk_id, (True, None))
     was_sealed, unreferenced_at = locked_chunks.get(plain.chunk_id, (True, None))
     if planned_at is None:
         return False
-    # The copies are recorded even if the swap is refused, so that garbage collection can delete them.
+    # Record the copies even if the swap is rejected, so that garbage collection can delete them.
     stored = note_stored(sealed)
     if was_sealed or unreferenced_at is not None or now() - planned_at >= grace_us:
         return False
@@ -246,7 +252,7 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
     update_row(Chunk.chunk_id, sealed.chunk_id, unreferenced_at=None)
     update_row(Chunk.chunk_id, plain.chunk_id, unreferenced_at=now())
     if stored < copies.wanted:
-        # The note makes the audit count these chunks soon, so that repair adds the missing copies.
+        # Have the audit count these chunks soon, so that repair adds the missing copies.
         audit.note([plain.chunk_id, sealed.chunk_id])
     return True
 
@@ -260,10 +266,10 @@ def _plain_answers() -> Any:
 
 
 def _sharers(version_id: str) -> list[_Sharer]:
-    """Return a version and all versions that share chunks with it. Return none if it was deleted.
+    """Return a version and all versions that share its chunks, or nothing if it has been deleted.
 
-    Copying a file copies the references to all its chunks. So versions that share one chunk share all of them, except
-    for those that were already deleted.
+    Copying a file copies the references to all its chunks, so versions that share one chunk share all of them, apart
+    from any that have already been deleted.
     """
     ids = {version_id, *_sharing(version_id)}
     found = _sharer_rows(sorted(ids))
@@ -274,14 +280,14 @@ def _sharers(version_id: str) -> list[_Sharer]:
 
 
 def _owners_key(owner_id: str, owners_key: str, *, is_owned: bool) -> AccountKey:
-    """Return an account's key. For a removed account, return a random key that is not stored, so nobody can use it."""
+    """Return an account's key, or for a removed account, a throwaway random key that no one can use."""
     return sealing.account_key(owner_id, owners_key) if is_owned else AccountKey(secrets.token_bytes(KEY_BYTES))
 
 
 def _keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
-    """Return the position and the data key of each chunk, if both are the same in all versions that use the chunk.
+    """Return each chunk's position and data key, provided that all versions using the chunk agree on both.
 
-    Other chunks are left out. `swap` would refuse them, and they would be encrypted and sent again and again.
+    Other chunks are omitted, because `swap` would reject them and they'd be encrypted and sent over and over.
     """
     query = (
         Extent.select(Extent.chunk, Extent.position, Account.wrapped_key, Version.wrapped_key)
@@ -294,7 +300,7 @@ def _keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
     for chunk_id, position, owners_key, wrapped in rows(query):
         key = None
         if wrapped:
-            # One unreadable key must not stop the work on the others.
+            # One unreadable key must not block the other chunks.
             with suppress(MasterKeyMissing, KeyDamaged):
                 key = position, sealing.data_key(owners_key, wrapped)
         found.setdefault(chunk_id, set()).add(key)
@@ -310,9 +316,9 @@ def _holders(chunk_ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
 
 
 def note_stored(sealed: Sealed) -> int:
-    """Record the copies of a new chunk, and return how many there are.
+    """Record the copies of a new chunk, and return how many were recorded.
 
-    Copies on removed nodes, and copies that the node was told to delete, are left out.
+    Skip copies on removed nodes, and copies that a node has been told to delete.
     """
     update_row(Chunk.chunk_id, sealed.chunk_id, checksum=sealed.checksum)
     stored = 0
@@ -323,15 +329,16 @@ def note_stored(sealed: Sealed) -> int:
 
 
 def _is_named_as(plain: Plain, owners: Iterable[str]) -> bool:
-    """Return whether the encrypted chunk would suit every version that uses the plain one, and there is such a version.
+    """Return whether the chunk is in use and its encrypted form would fit every version that uses it.
 
-    Each must have the chunk at the same position, use the same data key, and belong to one of the locked `owners`.
+    Each version must have the chunk at the same position, use the same data key, and belong to one of the locked
+    `owners`.
     """
     uses = _named(plain.chunk_id)
     for position, wrapped_key, owner_id, owners_key, root_id in uses:
         if position != plain.position or owner_id not in owners:
             return False
-        # A removed account has no root folder. Its key is deleted, so nobody can read its data anyway.
+        # A removed account has no root folder. Its key has been deleted, so no one can read its data anyway.
         if not root_id:
             continue
         if wrapped_key == "" or sealing.data_key(owners_key, wrapped_key) != plain.data_key:

@@ -1,10 +1,10 @@
-"""Unwrap the keys of accounts and contents that the database stores, with the master keys of this process.
+"""Unwrap the account keys and data keys stored in the database, using this process's master keys.
 
-Call all functions except `bind` in a transaction. A content's data key never changes, so a Seal stays valid. The data
-key is only wrapped again when a copy gets another owner.
+All functions except `bind` must be called in a transaction. A data key never changes, so a Seal stays valid. The data
+key is only rewrapped when a copy gets a different owner.
 
-Versions that share chunks share one data key. To give them their first one, hold the locks on the drives of all their
-owners. Copying a file takes these locks too, so no new copy can be missed.
+Versions that share chunks also share a data key. When assigning them their first key, lock the drives of all their
+owners. Copying a file takes the same locks, so a new copy can't be missed.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 
 
 class _Binding:
-    """Hold the keyring of the current master keys, and create a new one when the master keys change."""
+    """Caches the keyring for the current master keys, and rebuilds it when they change."""
 
     def __init__(self, source: Callable[[], MasterKeys], *, seals_new: bool) -> None:
         self._source = source
         self._made: tuple[MasterKeys, Keyring] | None = None
         self.seals_new = seals_new
-        # These are the IDs of all master keys that this process ever had.
+        # The IDs of all master keys that this process has ever had.
         self.known: frozenset[str] = frozenset()
 
     @property
@@ -52,10 +52,10 @@ _bound: _Binding | None = None
 
 
 def bind(source: Callable[[], MasterKeys] | None, *, seals_new: bool = True) -> None:
-    """Set the function that returns this process's master keys, or None if it has none.
+    """Set the function that returns this process's master keys. Pass None if it has no keys.
 
-    `source` is called at each use, because keys are rotated while the process runs. With `seals_new=False`, new
-    contents are not encrypted, but encrypted ones can still be read.
+    `source` is called on every use, because keys can be rotated while the process is running. With `seals_new=False`,
+    new content isn't encrypted, but encrypted content can still be read.
     """
     global _bound  # noqa: PLW0603 - a process has one keyring, as it has one metadata database
     _bound = _Binding(source, seals_new=seals_new) if source else None
@@ -71,7 +71,7 @@ def follow(current: str) -> None:
 
 
 def seals_new() -> bool:
-    """Return whether new contents are encrypted."""
+    """Return whether new content is encrypted."""
     return _bound is not None and _bound.seals_new
 
 
@@ -81,13 +81,16 @@ def check_master_keys() -> None:
 
 
 def claim() -> None:
-    """Record this process's master key before it encrypts anything. Raises: MasterKeyElsewhere, MasterKeyMissing."""
+    """Record this process's master key before encrypting anything.
+
+    Raises: MasterKeyElsewhere, MasterKeyMissing.
+    """
     ring = keyring()
     claims.claim_master_key(ring.ids, ring.current, is_beginning=True)
 
 
 def check_may_make() -> None:
-    """Check that this cluster has no master key yet, before a first one is created.
+    """Check that the cluster doesn't already have a master key before creating the first one.
 
     Raises: MasterKeyElsewhere, MasterKeyMissing.
     """
@@ -96,10 +99,10 @@ def check_may_make() -> None:
 
 
 def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, Seal | None]:
-    """Create a data key for a new content of this account. Return it wrapped, and its Seal.
+    """Create a data key for new content in this account, and return the wrapped key and its Seal.
 
-    Return "" and None if new contents are not encrypted. `account_wrapped` is the wrapped key in the account's row,
-    which the caller has locked. Raises: MasterKeyMissing, KeyDamaged.
+    Return "" and None if new content isn't encrypted. `account_wrapped` is the wrapped key from the account's row,
+    which the caller must have locked. Raises: MasterKeyMissing, KeyDamaged.
     """
     if not seals_new():
         return "", None
@@ -108,16 +111,17 @@ def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, Seal | None]
 
 
 def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
-    """Return the account's key, and create it if there is none yet.
+    """Return the account's key, creating it if necessary.
 
-    `wrapped` is the wrapped key in the account's row, None if the caller has not read it.
-    Raises: MasterKeyMissing, KeyDamaged, MasterKeyElsewhere if the other gateways use another master key.
+    `wrapped` is the wrapped key from the account's row, or None if the caller hasn't read it.
+
+    Raises: MasterKeyMissing, KeyDamaged, MasterKeyElsewhere if the other gateways use a different master key.
     """
     if wrapped is None:
         wrapped = wrapped_of(account_id)
     if not wrapped:
         ring = keyring()
-        # The claim is checked again, because the recorded master key may have changed.
+        # Check the claim again, because the recorded master key may have changed.
         claims.claim_master_key(ring.ids, ring.current, is_beginning=False)
         fresh = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
         made = _first_key(account_id, wrapped_key=fresh)
@@ -126,7 +130,7 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
 
 
 def wrapped_of(account_id: str) -> str:
-    """Return the wrapped key in the account's row, "" if it has none. Raises: Missing."""
+    """Return the account's wrapped key, or "" if it has none. Raises: Missing."""
     wrapped = stored_key(account_id)
     if wrapped is None:
         raise Missing(what=f"Account {account_id}")
@@ -134,9 +138,9 @@ def wrapped_of(account_id: str) -> str:
 
 
 def data_key(account_wrapped: str, wrapped: str) -> bytes:
-    """Unwrap the data key of an encrypted content with the account's key.
+    """Unwrap a data key using the account's key.
 
-    Raises: MasterKeyMissing, KeyDamaged, Missing if the account was removed together with its key.
+    Raises: MasterKeyMissing, KeyDamaged, Missing if the account and its key have been removed.
     """
     if not account_wrapped:
         raise Missing(what="The encryption key for this content")
@@ -144,7 +148,7 @@ def data_key(account_wrapped: str, wrapped: str) -> bytes:
 
 
 def seal_of(account_wrapped: str, wrapped: str) -> Seal | None:
-    """Return the Seal of a content, or None if it is not encrypted. Raises: as `data_key`."""
+    """Return the Seal for some content, or None if the content isn't encrypted. Raises: as `data_key`."""
     if wrapped and not account_wrapped:
         raise Missing(what="The encryption key for this content")
     return keyring().seal(account_wrapped, wrapped) if wrapped else None
@@ -157,10 +161,10 @@ def plain_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
 
 
 def listed_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
-    """Return the decrypted digest for a list, or "" if its key is damaged.
+    """Return the decrypted digest for use in a listing, or "" if its key is damaged.
 
-    One damaged file must not hide all others in the list. A download of that file reports the damage, and so does
-    `admin check`. Raises: MasterKeyMissing.
+    One damaged file must not prevent the others from being listed. The damage is reported when the file is downloaded,
+    and by `admin check`. Raises: MasterKeyMissing.
     """
     try:
         return plain_digest(account_wrapped, wrapped, digest)
@@ -169,7 +173,7 @@ def listed_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
 
 
 def rewrapped(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
-    """Wrap a data key again, with the account key `to`. Return "" if there is no data key. Raises: as `data_key`."""
+    """Rewrap a data key with the account key `to`, or return "" if there isn't one. Raises: as `data_key`."""
     return to.wrap(data_key(account_wrapped, wrapped)) if wrapped else ""
 
 
@@ -195,8 +199,8 @@ class Rewrapper:
 
 
 def owners_key(account_id: Any) -> Any:
-    """Return a subquery for the owner's wrapped key. `account_id` is the column with the owner's ID."""
-    # The alias is needed, because the outer query may have joined another account.
+    """Return a subquery for the owner's wrapped key. `account_id` is the column containing the owner's ID."""
+    # Use an alias, because the outer query may already have joined another account.
     owner = Account.alias("owner")
     return owner.select(owner.wrapped_key).where(owner.account_id == account_id)
 

@@ -19,7 +19,7 @@ PAGE = 10_000
 
 
 def check(*, with_files: bool) -> KeyCheck:
-    """Unwrap the key of every account, and with `with_files` that of every version."""
+    """Try to unwrap every account's key and, if `with_files` is set, every version's key."""
     lift_timeouts()
 
     def keys() -> Iterator[StoredKey]:
@@ -31,7 +31,10 @@ def check(*, with_files: bool) -> KeyCheck:
 
 
 def replace(replacements: dict[StoredKey, str]) -> None:
-    """Replace the keys that are still as they were found. The key of an account that was erased since stays deleted."""
+    """Replace the keys that haven't changed since they were checked.
+
+    If an account has been erased in the meantime, its key stays deleted.
+    """
     count = 0
     for key, wrapped in replacements.items():
         query: Any

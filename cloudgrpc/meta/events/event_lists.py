@@ -1,4 +1,4 @@
-"""List events for operators, in the order of their numbers."""
+"""List events for admins, ordered by event number."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ from cloudgrpc.meta.prepared import records
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-# One query reads this many events. That was measured to take 5 ms if none of them matches.
+# The number of events scanned per query. Measured at 5 ms when none of them match.
 WINDOW = 10_000
 
-# The order of numbers can differ from the order of times, because events get their numbers after the commit. Two events
-# in the wrong order are at most this far apart, which is longer than any transaction.
+# Events are numbered after the commit, so number order can differ from time order. This is the maximum time between two
+# out-of-order events, and is longer than any transaction.
 DISORDER_US = 600_000_000
 
 
 @dataclass(frozen=True)
 class EventFilter:
-    """The conditions for events in a list.
+    """A filter for listing events.
 
-    `kinds` has the event types, or is None for all types. `account_id` selects events about an account or caused by its
-    owner, and "" selects all. `since` is in microseconds since 1970.
+    `kinds` contains the event types to include, or is None for all types. `account_id` selects events about an account
+    or caused by its owner; "" selects all events. `since` is in microseconds since 1970.
     """
 
     kinds: Collection[str] | None = None
@@ -43,10 +43,10 @@ class EventFilter:
 
 @dataclass(frozen=True)
 class EventRecord:
-    """An event as operators see it.
+    """An event as shown to admins.
 
-    `number` is 0 if it has none yet, `at` is in microseconds since 1970, and `details` is JSON. `by` is who caused the
-    event, "" if it was the cluster itself or is unknown.
+    `number` is 0 if it hasn't been assigned yet, `at` is in microseconds since 1970, and `details` is JSON. `by` is the
+    actor, or "" if the actor is unknown or is the cluster itself.
     """
 
     number: int
@@ -61,16 +61,17 @@ class EventRecord:
 
 
 def before(moment: int) -> int:
-    """Return the event number after which to read, to get all events since `moment` and a few earlier ones."""
+    """Return the event number to read after to get all events since `moment`, plus a few earlier ones."""
     earlier = Event.select(Event.number).where((Event.at < moment - DISORDER_US) & Event.number.is_null(False))
     found: int | None = earlier.order_by(Event.at.desc()).limit(1).scalar()
     return found or 0
 
 
 def page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[EventRecord], int]:
-    """Return up to `limit` matching events with numbers above `after` and up to `until`, and the last number searched.
+    """Return up to `limit` matching events, and the last event number scanned.
 
-    One call searches only a limited number of events. It may find none although later events match.
+    Only events numbered above `after` and up to `until` are included. Each call scans a limited number of events, so it
+    may return none even if later events match.
     """
     first = Event.select(fn.MIN(Event.number)).where(Event.number > after).scalar()
     if first is None or first > until:
@@ -86,17 +87,17 @@ def page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[
 
 
 def newest_about(account_id: str, limit: int) -> list[EventRecord]:
-    """Return the events about an account, the newest first."""
+    """Return the events about an account, newest first."""
     query = _events().where(Event.account_id == account_id).order_by(Event.event_id.desc())
     return records(_to_record, query.limit(limit))
 
 
 def account_id_of(user: str) -> str:
-    """Return the ID of an account. `user` is its e-mail address, user name or ID. Raises: UserUnknown.
+    """Return the account ID for `user`, which is an email address, user name or ID. Raises: UserUnknown.
 
-    The ID of a deleted account is valid too, because its events still exist.
+    A deleted account's ID is accepted too, because its events still exist.
     """
-    # `without_nul` replaces NUL characters, which PostgreSQL refuses.
+    # PostgreSQL rejects NUL characters.
     name = tree.without_nul(user.strip())
     address = expand_user_name(name).lower()
     account_id: str | None = Account.select(Account.account_id).where(Account.email == address).scalar()
@@ -134,13 +135,13 @@ def _to_record(
     packed: str,
     email: str | None,
 ) -> EventRecord:
-    """Turn a row into an event as operators see it. `packed` is the JSON of its details.
+    """Convert a row to an event as shown to admins. `packed` contains the details as JSON.
 
-    `email` is the address of the event's account, whose owner is the cause unless the details name another.
+    `email` belongs to the event's account. That account's owner is the actor, unless the details name someone else.
     """
     details = json.loads(packed)
     by = details.pop("by", email or "")
-    # These details hold the message for a person who may see less than an operator.
+    # These details contain the message for someone who isn't allowed to see as much as an admin.
     details.pop("seen", None)
     details.pop("seen_facts", None)
     # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.

@@ -1,11 +1,11 @@
-"""Notify listeners of new events, after the transaction that recorded them was committed.
+"""Notify listeners of new events once the transaction that recorded them has been committed.
 
     events.record --marks its thread--> the writer, after the commit --> the listener in this process
                                                                      --> NOTIFY, at most 10 a second --> other gateways
 
-A NOTIFY in the writing transaction would make all commits in the database wait for each other. So it is sent after the
-commit, on its own connection. It is lost if the gateway crashes in between, so listeners must also check for new events
-from time to time.
+Sending NOTIFY inside the writing transaction would serialise all commits in the database, so it's sent after the
+commit, on a separate connection. It's lost if the gateway crashes in between, so listeners must also poll for new
+events periodically.
 """
 
 from __future__ import annotations
@@ -30,43 +30,43 @@ log = logging.getLogger(__name__)
 
 CHANNEL = "cloudgrpc_events"
 
-# Two NOTIFY commands are at least this far apart, and so are two checks for those of other gateways.
+# The minimum interval between NOTIFY commands, and between checks for other gateways' notifications.
 GAP_S = 0.1
 
 RETRY_S = 2.0
 
-# Behind a connection pooler, which delivers no notifications, the checks for events are this far apart.
+# The polling interval behind a connection pooler, which doesn't deliver notifications.
 POOLED_POLL_MS = 500
 
-# This notes whether the thread's current transaction has recorded an event.
+# Tracks whether the thread's current transaction has recorded an event.
 _THREAD = threading.local()
 
 
 def mark() -> None:
-    """Note that this thread's current transaction recorded an event."""
+    """Mark this thread's current transaction as having recorded an event."""
     _THREAD.is_marked = True
 
 
 def forget() -> None:
-    """Clear the mark of this thread. Call this when a transaction begins, and after the listener was notified."""
+    """Clear this thread's mark. Call this when a transaction starts, and after notifying the listener."""
     _THREAD.is_marked = False
 
 
 class EventNotifier:
-    """Notify a listener in this process."""
+    """Notifies a listener in this process."""
 
     def __init__(self) -> None:
         self._listener: Callable[[], None] | None = None
 
     def hear(self, listener: Callable[[], None] | None) -> None:
-        """Set the listener, or remove it with None.
+        """Set the listener, or pass None to remove it.
 
-        It is called on any thread, must return quickly, and may be called without a new event.
+        The listener must return quickly. It may be called from any thread, and even when there's no new event.
         """
         self._listener = listener
 
     def committed(self) -> None:
-        """Notify the listener if this thread's transaction, which was just committed, recorded an event."""
+        """Notify the listener if the transaction that this thread just committed recorded an event."""
         if getattr(_THREAD, "is_marked", False):
             forget()
             self.notify()
@@ -80,14 +80,14 @@ class EventNotifier:
 
 
 class PostgresNotifier(EventNotifier):
-    """Notify all gateways of one PostgreSQL database. The first `hear` or `notify` opens the connection."""
+    """Notifies all gateways that share a PostgreSQL database. Connects on the first call to `hear` or `notify`."""
 
     def __init__(self, connect: Callable[[], connection]) -> None:
         super().__init__()
         self._connect = connect
         self._is_open = False
         self._is_closed = threading.Event()
-        # This is true while the other gateways were not notified of the latest events.
+        # True until the other gateways have been notified of the latest events.
         self._must_notify = False
         self._lock = threading.Lock()
         self._wake_sender, self._wake_receiver = socket.socketpair()
@@ -121,12 +121,12 @@ class PostgresNotifier(EventNotifier):
                 self._thread.start()
 
     def _wake(self) -> None:
-        # If the socket is full, the thread wakes anyway. If it is closed, the thread has ended.
+        # If the socket is full, the thread will wake up anyway. If it's closed, the thread has already exited.
         with contextlib.suppress(OSError):
             self._wake_sender.send(b"!")
 
     def _loop(self) -> None:
-        """Keep a connection for notifications open until `close`, and connect again whenever it fails."""
+        """Keep a notification connection open until `close` is called, reconnecting whenever it fails."""
         is_logged = False
         while not self._is_closed.is_set():
             try:
@@ -134,27 +134,27 @@ class PostgresNotifier(EventNotifier):
                     is_logged = False
                     self._serve(database)
             except psycopg2.Error as error:
-                # One warning is enough, however long the database is unavailable.
+                # Only warn once per outage.
                 if not is_logged:
                     log.warning("events from other gateways are delayed because PostgreSQL isn't responding: %s", error)
                 is_logged = True
                 self._is_closed.wait(RETRY_S)
 
     def _serve(self, database: connection) -> None:
-        """Send this gateway's NOTIFY commands, and call the local listener for those of other gateways.
+        """Send this gateway's NOTIFY commands, and call the local listener when other gateways send theirs.
 
-        `super().notify()` calls only the local listener. A connection pooler delivers no notifications, so behind one
-        the listener is called at intervals, and checks for events itself.
+        `super().notify()` only calls the local listener. Connection poolers don't deliver notifications, so behind a
+        pooler the listener is called periodically and checks for events itself.
         """
         database.autocommit = True
         has_pooler = is_pooled(database)
         with database.cursor() as cursor:
-            # Behind a pooler, LISTEN would stay active in a session that is lent to others.
+            # Behind a pooler, LISTEN would stay active in a session that's reused by other clients.
             if not has_pooler:
                 cursor.execute(f"LISTEN {CHANNEL}")
-            # Notifications from before LISTEN are lost, so the listeners check for events now.
+            # Notifications sent before LISTEN are lost, so have the listeners check for events now.
             super().notify()
-            # select() would fail for descriptors above 1023, which a busy gateway has.
+            # select() fails for file descriptors above 1023, which a busy gateway will have.
             poller = select.poll()
             for source in (database, self._wake_receiver):
                 poller.register(source, select.POLLIN)

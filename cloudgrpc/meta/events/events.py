@@ -1,4 +1,4 @@
-"""Record events, one row for each change, in the transaction that makes the change."""
+"""Record events: one row per change, written in the same transaction as the change."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import Change
     from cloudgrpc.core.nodes.peers import Visitor
 
-# All operators get this value of `by`, so that users do not see which one it was.
+# The value of `by` for every admin, so that users can't tell which admin acted.
 OPERATOR = "operator"
 
 
@@ -53,12 +53,15 @@ def record(
 ) -> None:
     """Record an event in the current transaction.
 
-    `account_id` is the account that the event is about. `actor_id` is the account that caused it, if that is another
-    one, and `seen` replaces facts for it. `change` puts the event into the history of the folders in which it happened.
+    `account_id` is the account that the event is about. If a different account caused the event, pass it as `actor_id`;
+    `seen` overrides the facts shown to that account. `change` adds the event to the history of the folders where it
+    happened.
 
-    The cause is the account's owner, unless `by` is another person's address or "" for the cluster itself, or
-    `operator` is the name of an admin key. `visitor` is the caller.
-    `access_key` names the access key with which the change was made.
+    The event is attributed to the account's owner by default. To override this, set `by` to someone else's email
+    address ("" for the cluster itself), or set `operator` to the name of an admin key. `visitor` is the client that
+    made the request.
+
+    `access_key` is the name of the access key used to make the change.
     """
     details = event.facts
     if operator:
@@ -82,19 +85,19 @@ def record(
         details=json.dumps(details, default=kinds.Event.coded),
         change=change.stored() if change else "",
     )
-    # The mark makes this thread notify the listeners once the transaction is committed.
+    # Have this thread notify the listeners once the transaction is committed.
     event_notifier.mark()
 
 
 def number(limit: int) -> tuple[int, int]:
-    """Number the oldest `limit` events that have no number yet. Return how many there were, and the last number.
+    """Number the oldest `limit` unnumbered events. Return how many were numbered, and the last number.
 
-    The cluster's row stays locked until the commit. So numbers become visible in order, even with several gateways.
+    The cluster's row stays locked until the commit, so numbers become visible in order even with multiple gateways.
     """
     last = _lock_last_number()
     _give_numbers(last, limit)
-    # Count by the numbers, because Python's sqlite3 returns no row count for an UPDATE that begins with WITH. If the
-    # last numbered event was deleted, MAX is lower than `last`.
+    # Derive the count from the event numbers, because Python's sqlite3 doesn't return a row count for an UPDATE that
+    # starts with WITH. If the last numbered event has been deleted, MAX is lower than `last`.
     given = max(0, _highest_number() - last)
     if given:
         _set_last_number(last + given)
@@ -102,16 +105,16 @@ def number(limit: int) -> tuple[int, int]:
 
 
 def sweep(age_us: int, limit: int) -> int:
-    """Delete up to `limit` events that are older than `age_us`, the oldest first. Return how many.
+    """Delete up to `limit` events older than `age_us`, oldest first. Return the number deleted.
 
-    Events without a number are not deleted. Another transaction may just be numbering them, and the two could deadlock.
+    Unnumbered events are kept: another transaction may be numbering them, which could cause a deadlock.
     """
     return _sweep(before=confirmed_now() - age_us, limit=limit)
 
 
 @prepared.change
 def _give_numbers(last: int, limit: int) -> Any:
-    # All IDs are above 0, but the condition makes SQLite use the index of events without a number.
+    # All IDs are above 0, but the condition makes SQLite use the index of unnumbered events.
     waiting = (
         Event.select(Event.event_id, fn.ROW_NUMBER().over(order_by=[Event.event_id]).alias("place"))
         .where(Event.number.is_null() & (Event.event_id > 0))

@@ -1,4 +1,4 @@
-"""List what happened inside a folder, for its owner and for everybody with whom it is shared."""
+"""List a folder's history, for its owner and for everyone it's shared with."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# One call searches this many events of the owner's drive, of which few may be about this folder.
+# The number of events in the owner's drive that are scanned per call. Only a few may concern this folder.
 SEARCHED_AT_ONCE = 20_000
 
 
@@ -36,7 +36,7 @@ class _Row:
     kind: str
     change: str
     details: str
-    # This is the author's present address, or None after that account was removed.
+    # The author's current email address, or None if their account has been removed.
     email: str | None
 
     @property
@@ -46,17 +46,19 @@ class _Row:
 
 
 def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple[list[Happening], int | None]:
-    """Return a page as `history.happenings` does. It may be short or empty although more follow. Raises: Missing.
+    """Return a page of the folder's history, like `history.happenings`. Raises: Missing.
 
-    Of the time before their share, or while the folder lay outside it, members learn only who added and changed what is
-    still there. The owner may have renamed or removed the rest so that they do not see it.
+    A page may be short or empty even if more events follow.
+
+    For the time before the share was created, or while the folder was outside it, members only see who added or changed
+    entries that are still there. The owner may have renamed or removed the others in order to hide them.
     """
     folder = tree.reach_folder(person, folder_id)
     top_id = folder.entry_id if folder.way else ""
     share = Share.get_by_id(folder.share_id) if folder.share_id else None
     found, last = _search(folder.owner_id, top_id, before, limit)
-    # These events happened before the share began, or while the folder lay outside it. Their entries are shown under
-    # their present paths, if at all.
+    # Events from before the share was created, or from while the folder was outside it. Their entries are shown under
+    # their current paths, if at all.
     unshared = {
         row.event_id: row.entry_id
         for row in found
@@ -70,20 +72,20 @@ def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple
             path = present.get(row.entry_id) if seen.action in {"added", "changed"} else None
             seen = Seen(seen.action, path) if path else None
         if seen:
-            # A file that came through a link has no author, because the visitor has no account.
+            # A file uploaded through a link has no author, because the visitor doesn't have an account.
             author = "" if row.kind == "link.received" else row.email or ""
             message = seen.sentence(folder.seen_path)
             shown.append(Happening(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action))
-    # The page is cut so that it fits into one response, by an estimate of each event's size.
+    # Truncate the page to fit in one response, based on each event's estimated size.
     count = how_many_fit(3 * len(one.message.encode()) for one in shown)
     return shown[:count], shown[count - 1].event_id if count < len(shown) else last
 
 
 def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_Row], int | None]:
-    """Return the owner's newest events with IDs below `before` that concern the folder `top_id`.
+    """Return the owner's newest events in the folder `top_id` that have IDs below `before`.
 
-    Also return the `before` of the next page, or None at the end. No index finds the events of a folder, so one call
-    searches only SEARCHED_AT_ONCE events of the drive.
+    Also return the `before` value for the next page, or None on the last page. Events aren't indexed by folder, so each
+    call only scans `SEARCHED_AT_ONCE` of the drive's events.
     """
     earlier = (Event.account_id == owner_id) & (Event.event_id < before)
     newest_first = Event.select(Event.event_id).where(earlier).order_by(Event.event_id.desc())
@@ -99,7 +101,7 @@ def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_
 
 
 def _present_paths(folder: Reached, entry_ids: Sequence[str]) -> dict[str, str]:
-    """Return the paths below the folder of those entries that are in it now."""
+    """Return the paths, relative to the folder, of the entries that are currently inside it."""
     existing = Entry.select(Entry.entry_id)
     ids = [one for batch in tree.batches(entry_ids) for (one,) in rows(existing.where(Entry.entry_id.in_(batch)))]
     ancestry = Ancestry()

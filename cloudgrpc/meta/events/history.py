@@ -18,33 +18,33 @@ from cloudgrpc.meta.events.models import Event
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-# This is higher than the ID of any event.
+# Higher than any event ID.
 NEWEST = (1 << 63) - 1
 
-# These details describe the caller, and only the caller may see them.
+# Details that describe the caller, and that only the caller may see.
 OF_THE_CALLER = ("from", "client", "operator")
 
-# These are the columns of `_newest`.
+# The columns selected by `_newest`.
 _Row = tuple[int, int, str, str, str, str, str, str]
 
 
 @dataclass(frozen=True)
 class Happening:
-    """An event as the requesting user may see it. `at` is in microseconds since 1970."""
+    """An event as shown to the requesting user. `at` is in microseconds since 1970."""
 
     event_id: int
     at: int
     kind: str
     message: str
     details: dict[str, Any]
-    # This is who caused the event, or "" for the cluster itself.
+    # Who caused the event, or "" if it was the cluster itself.
     by_email: str
-    # The code is "" if it is unknown.
+    # The event code, or "" if it's unknown.
     code: str
 
 
 def happenings(person: Person, before: int, limit: int) -> tuple[list[Happening], int | None]:
-    """Return the newest events with IDs below `before`, and the `before` of the next page, or None at the end."""
+    """Return the newest events with IDs below `before`, and the next page's `before` (None at the end)."""
     found = heapq.merge(
         *(query(before, limit + 1, person.account_id) for query in (_in_mine, _elsewhere)), reverse=True
     )
@@ -76,17 +76,17 @@ def _in_mine(before: int, limit: int, account_id: str) -> Any:
     return _newest(Event.account_id == account_id, before, limit)
 
 
-# `actor_id <> ''` must be written exactly as in the partial index. Otherwise SQLite does not use the index.
+# `actor_id <> ''` must be written exactly as in the partial index, or SQLite won't use the index.
 @prepared.rows(_Row)
 def _elsewhere(before: int, limit: int, account_id: str) -> Any:
     return _newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
 
 
 def _view(person: Person, row: _Row) -> Happening:
-    """Turn a row into an event as this person may see it.
+    """Convert a row to an event, including only what this person is allowed to see.
 
-    For an event in another person's drive, the stored "seen" and "seen_facts" replace the owner's message and facts.
-    The caller's IP address and program are hidden if somebody else, or an operator, caused the event.
+    For an event in someone else's drive, the stored "seen" and "seen_facts" replace the owner's message and facts. The
+    caller's IP address and client are hidden if another user or an admin caused the event.
     """
     event_id, at, kind, code, message, packed, account_id, actor_id = row
     details = json.loads(packed)

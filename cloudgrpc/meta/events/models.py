@@ -1,7 +1,7 @@
-"""Define the table of events, which is the cluster's audit log.
+"""Define the event table, which is the cluster's audit log.
 
-An event is written in the same transaction as its change, so that neither exists without the other. Followers then read
-the table in order (a transactional outbox).
+An event is written in the same transaction as its change, so neither can exist without the other. Clients that follow
+events then read the table in order (a transactional outbox).
 """
 
 from __future__ import annotations
@@ -17,25 +17,24 @@ from cloudgrpc.meta.models import Table
 
 
 class Event(Table):
-    """An event in the history of the cluster, recorded by the transaction that made the change. It has no secrets."""
+    """An event in the cluster's history, recorded by the transaction that made the change. Contains no secrets."""
 
     event_id = AutoField()
-    # Clients that follow events read them in the order of this number, which each event gets after its commit. event_id
-    # is not suitable: a transaction with a smaller event_id may commit later, and clients would miss its event. The
-    # number is null until it is assigned.
+    # The order in which clients follow events. Null until it's assigned, which happens after the commit. event_id
+    # wouldn't work for this: a transaction with a lower event_id may commit later, and clients would miss its event.
     number = BigIntegerField(null=True, unique=True)
     at = BigIntegerField(index=True)
-    # The kind is one of KINDS in `core.event_kinds`, and the code names the event's entry in that catalogue. Events
-    # from before 0.4.0 have the code "".
+    # `kind` is one of KINDS in `core.event_kinds`, and `code` identifies the event's entry in that catalogue. The code
+    # is "" for events from before 0.4.0.
     kind = TextField()
     code = TextField(default="")
-    # This is the account that changed, or whose drive changed.
+    # The account that changed, or whose drive changed.
     account_id = TextField(default="")
-    # This is the account that made the change, or "" if the owner made it.
+    # The account that made the change, or "" if it was the owner.
     actor_id = TextField(default="")
     node_id = TextField(default="")
     message = TextField()
-    # The details are a JSON object with the entry's facts.
+    # A JSON object containing the facts for the catalogue entry.
     details = TextField(constraints=[SQL("DEFAULT '{}'")], default="{}")
-    # `core.files.folder_history` reads this column. It is "" for an event that appears in no folder's history.
+    # Read by `core.files.folder_history`. "" if the event doesn't appear in any folder's history.
     change = TextField(default="")

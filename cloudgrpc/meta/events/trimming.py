@@ -1,4 +1,4 @@
-"""Delete the oldest records of an account that makes very many. Otherwise they would go only by age."""
+"""Delete the oldest records of accounts that generate too many. Otherwise, records are only deleted by age."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 EVENTS_AT_ONCE = 20_000
-# These are trimmed apart from the others, so that work on files pushes out no record of who got access.
+# File events are trimmed separately, so that file activity can't push out the record of who was given access.
 FILE_TOPICS = ("entry.", "file.", "folder.", "link.received", "trash.", "upload.", "version")
 
 
 @dataclass(frozen=True)
 class Pile:
-    """One kind of records. `of` returns the condition for those of an account."""
+    """A category of records to trim. `of` returns the condition that selects an account's records."""
 
     key: Any
     age: Any
@@ -36,7 +36,7 @@ class Pile:
 
 @dataclass(frozen=True)
 class Activity:
-    """How many events an account has lately caused."""
+    """The number of events that an account has generated recently."""
 
     account_id: str
     quota_bytes: int
@@ -48,7 +48,10 @@ class Activity:
 
 
 def activity(after_id: int | None) -> tuple[list[Activity], int]:
-    """Count the next events by account. Return also the `after_id` of the next call. None begins with the newest."""
+    """Count the next batch of events by account, and also return the `after_id` for the next call.
+
+    If `after_id` is None, start from the newest event.
+    """
     newest_id = _newest_id()
     if after_id is None or after_id >= newest_id:
         return [], newest_id
@@ -67,7 +70,7 @@ def delete(pile: Pile, account_id: str, keys: Sequence[Any]) -> None:
 
 
 def _events(account_id: str) -> Any:
-    # As in `events.sweep`, those without a number stay.
+    # Keep unnumbered events, as `events.sweep` does.
     return (Event.account_id == account_id) & Event.number.is_null(False) & ~Event.kind.startswith("payment.")
 
 

@@ -1,1 +1,1 @@
-"""The metadata of exports: what the gateway records, and the private databases of the command."""
+"""Export metadata: what the gateway records, and the export command's private databases."""

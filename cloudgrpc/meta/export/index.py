@@ -1,7 +1,7 @@
-"""Remember which version each file in an export's folder has, so that the next run need not read the file.
+"""Track the version of each file in an export folder, so that the next run doesn't have to read the file.
 
-Like git's index, this is only a cache. A file that it does not know is compared by its digest, so an index that is
-lost or damaged costs time and nothing else.
+Like git's index, this is only a cache. Files that aren't in the index are compared by digest, so a lost or damaged
+index only costs time.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ SCHEMA = """
 
 
 class IndexedFile(NamedTuple):
-    """A verified file. `stamp` changes with the file's size and time, in the drive or on the disk."""
+    """A verified file. `stamp` changes when the file's size or time changes, in the drive or on disk."""
 
     version_id: str
     path: str
@@ -34,7 +34,7 @@ class IndexedFile(NamedTuple):
 
 
 class Index:
-    """The index in the file `path`, which the first change creates."""
+    """The index stored at `path`. The file is created on the first write."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -47,7 +47,7 @@ class Index:
         return IndexedFile(*row) if row else None
 
     def moment(self) -> int:
-        """Return the moment of the drive that the last finished run has exported, or 0 if that is unknown."""
+        """Return the point in time that the last completed run exported, or 0 if it's unknown."""
         row = self._db.execute("SELECT moment FROM last_run").fetchone() if self._db else None
         return int(row[0]) if row else 0
 
@@ -78,15 +78,15 @@ class Index:
 
 
 def _open_intact(path: Path) -> sqlite3.Connection | None:
-    """Open an index. Return None if it is missing or damaged, or if a link leads to it."""
+    """Open an index. Return None if it's missing, damaged or reached through a symlink."""
     if not path.is_file() or path.resolve() != path:
         return None
-    # An earlier run under sudo has left an index that belongs to root.
+    # An earlier run under sudo may have left an index owned by root.
     if not os.access(path, os.R_OK | os.W_OK):
         return None
     connection = sqlite3.connect(path)
     try:
-        # The export has locked its folder, so SQLite need not lock the file again for each lookup.
+        # The export has already locked its folder, so SQLite doesn't need to lock the file for each lookup.
         connection.execute("PRAGMA locking_mode = EXCLUSIVE")
         connection.execute("SELECT stamp, moment FROM file, last_run LIMIT 1").fetchall()
         if connection.execute("PRAGMA quick_check").fetchall() == [("ok",)]:

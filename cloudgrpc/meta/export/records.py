@@ -1,4 +1,4 @@
-"""Tell owners that the operator keeps a copy of their files, and find the chunks for that copy."""
+"""Tell owners that the admin keeps a copy of their files, and look up the chunks for that copy."""
 
 from __future__ import annotations
 
@@ -19,12 +19,15 @@ from cloudgrpc.meta.replication.models import Chunk
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# Old events are deleted, so the history of an account gets a new entry after this time.
+# How often to record the export in an account's history again, since old events are deleted.
 RECORD_AGAIN_US = 30 * DAY_US
 
 
 def announce(account_id: str, operator: str) -> None:
-    """Record an export in the account's history unless a recent one is there. Only the first export sends a notice."""
+    """Record an export in the account's history, unless one was recorded recently.
+
+    Only the first export sends a notification.
+    """
     account_id = tree.without_nul(account_id)
     tree.lock([account_id])
     account = Account.get_or_none(users.IS_NOT_REMOVED, Account.account_id == account_id)
@@ -40,7 +43,7 @@ def announce(account_id: str, operator: str) -> None:
 
 
 def stored_pieces(chunk_ids: Sequence[str]) -> dict[str, Piece]:
-    """Describe the chunks that exist, by ID. The pieces have no seal, so a fetch returns the stored bytes."""
+    """Return the chunks that exist, by ID. The pieces have no seal, so fetching returns the stored bytes."""
     holders = copies.holders(chunk_ids)
     query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id.in_(list(chunk_ids)))
     return {

@@ -1,7 +1,7 @@
-"""Load what an export needs from a metadata backup into a temporary database, and keep the export's tasks there.
+"""Load the data for an export from a metadata backup into a temporary database, which also stores its tasks.
 
-A restore would take several times as long, because it checks and derives everything. Columns are read by name, so the
-backups of all releases fit. SQLite keeps the database in a file without a name, which bounds the memory and leaves
+A restore would take several times as long, because it validates and derives everything. Columns are read by name, so
+backups from any release work. SQLite keeps the database in an anonymous file, which limits memory use and leaves
 nothing behind after a crash.
 """
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import BinaryIO
 
-# The first column of each table gets an index. A column that an older backup lacks is null.
+# The first column of each table is indexed. Columns that are missing from an older backup are null.
 COLUMNS = {
     "account": "account_id, email, full_name, root_id, wrapped_key, hides_screenshots",
     "entry": "parent_id, entry_id, account_id, name, version_id, created_at, modified_at, modified_ns, is_hidden",
@@ -42,7 +42,7 @@ COLUMNS = {
     "hidden_day": "account_id, day",
 }
 
-# `place` has the path of each exported entry below its account's folder. `task` has the work that the plan has found.
+# `place` stores each exported entry's path, relative to its account's folder. `task` stores the planned work.
 SCHEMA = """
     PRAGMA journal_mode = OFF;
     PRAGMA temp_store = FILE;
@@ -51,7 +51,7 @@ SCHEMA = """
     CREATE TABLE task (action, path, account_id, entry_row, former_path);
 """
 
-# These are the fields of StoredEntry.
+# The fields of `StoredEntry`.
 ENTRY_FIELDS = """
     entry.rowid, entry.entry_id, entry.name, IFNULL(entry.version_id, ''), IFNULL(size_bytes, 0),
     COALESCE(version.modified_ns, version.created_at * 1000, entry.modified_ns, entry.modified_at * 1000), mode,
@@ -59,7 +59,7 @@ ENTRY_FIELDS = """
     version.rowid IS NOT NULL
 """
 
-# Each of these finds a row whose counterpart is missing. A backup that was made from a damaged database has some.
+# Queries that find rows with dangling references, which occur in backups of a damaged database.
 DANGLING = (
     "SELECT 1 FROM account WHERE root_id <> '' AND root_id NOT IN (SELECT entry_id FROM entry)",
     "SELECT 1 FROM entry WHERE parent_id IS NOT NULL AND parent_id NOT IN (SELECT entry_id FROM entry)",
@@ -86,7 +86,7 @@ class Owner(NamedTuple):
 
 
 class StoredEntry(NamedTuple):
-    """A file with its newest version, or a folder, whose `version_id` is "". The model Version explains the fields."""
+    """A file with its newest version, or a folder (`version_id` is ""). See the Version model for the fields."""
 
     row: int
     entry_id: str
@@ -116,7 +116,7 @@ class Action(StrEnum):
 
 
 class Task(NamedTuple):
-    """An entry to write at a path below the export's folder. The target may have its content at `former_path`."""
+    """An entry to write to a path in the export folder. Its content may already be there, at `former_path`."""
 
     path: str
     account_id: str
@@ -126,7 +126,10 @@ class Task(NamedTuple):
 
 @contextmanager
 def loaded(backup: BinaryIO) -> Iterator[Snapshot]:
-    """Yield the snapshot in a backup whose digest the caller has checked. Raises: BackupUnreadable, LocalFile."""
+    """Yield a backup's snapshot. The caller must have verified the backup's digest.
+
+    Raises: BackupUnreadable, LocalFile.
+    """
     try:
         with closing(sqlite3.connect("")) as connection:
             yield Snapshot(connection, backup)
@@ -135,7 +138,7 @@ def loaded(backup: BinaryIO) -> Iterator[Snapshot]:
 
 
 class Snapshot:
-    """The accounts and files of a drive at the moment `made_at`. Only the thread that created it may use it."""
+    """The server's accounts and files as of `made_at`. May only be used by the thread that created it."""
 
     def __init__(self, connection: sqlite3.Connection, backup: BinaryIO) -> None:
         self.made_at = 0
@@ -162,9 +165,9 @@ class Snapshot:
         return self._db.execute(query).fetchone() is not None
 
     def adopt_orphans(self, folder_name: str) -> None:
-        """Move the entries whose folder is unknown into a folder with this name, at the top of their account.
+        """Move entries with an unknown parent into a top-level folder with this name in their account.
 
-        Each unknown folder becomes a subfolder that is named after its ID, so that its files stay together.
+        Each unknown folder becomes a subfolder named after its ID, so that its files stay together.
         """
         unreachable = {entry_id: rest for entry_id, *rest in self._db.execute(UNREACHABLE)}
         self._db.execute("CREATE INDEX entry_by_id ON entry (entry_id)")
@@ -181,13 +184,13 @@ class Snapshot:
             seen.add(top_id)
             home_id = self._make_home(account_id, folder_name, modified_at)
             if top_id in path:
-                # A move is missing, so that two folders are inside each other.
+                # A missing move has left two folders inside each other.
                 self._db.execute("UPDATE entry SET parent_id = ? WHERE entry_id = ?", (home_id, top_id))
             else:
                 self._add_folder(top_id, home_id, top_id, modified_at)
 
     def _make_home(self, account_id: str, name: str, modified_at: int) -> str:
-        """Return the ID of an account's folder for orphans, and add that folder if it's missing."""
+        """Return the ID of an account's orphan folder, creating the folder if necessary."""
         home_id = f"orphans of {account_id}"
         account = self._db.execute("SELECT root_id FROM account WHERE account_id = ?", [account_id]).fetchone()
         if account and not self._db.execute("SELECT 1 FROM entry WHERE entry_id = ?", [home_id]).fetchone():
@@ -203,12 +206,12 @@ class Snapshot:
         self._db.execute(statement, (entry_id, parent_id, name, modified_at, modified_at))
 
     def owners(self) -> list[Owner]:
-        """Return all accounts that are not removed, sorted by address."""
+        """Return all accounts that haven't been removed, sorted by email address."""
         query = f"SELECT {COLUMNS['account']} FROM account WHERE root_id <> '' ORDER BY email"
         return [Owner(*row) for row in self._db.execute(query)]
 
     def names_in(self, folder_id: str) -> list[str]:
-        """Return the names in a folder, those of the oldest entries first."""
+        """Return the names in a folder, oldest entry first."""
         query = "SELECT name FROM entry WHERE parent_id = ? ORDER BY created_at, entry_id"
         return [name for (name,) in self._db.execute(query, [folder_id])]
 
@@ -217,13 +220,13 @@ class Snapshot:
         return map(StoredEntry._make, self._db.execute(query, [folder_id]))
 
     def extents_of(self, version_id: str) -> list[StoredExtent]:
-        """Return the chunks of a version's content in order, without its previews."""
+        """Return a version's content chunks in order, excluding previews."""
         query = """SELECT position, chunk_id, length, IFNULL(is_sealed, 1) FROM extent LEFT JOIN chunk USING (chunk_id)
             WHERE version_id = ? AND position >= 0 ORDER BY position"""
         return [StoredExtent(*row) for row in self._db.execute(query, [version_id])]
 
     def note_place(self, task: Task) -> None:
-        """Remember where an entry goes, for `account_file`."""
+        """Record an entry's export path, for use by `account_file`."""
         entry = task.entry
         below_account = task.path.partition("/")[2]
         original_name = None if task.path.endswith(f"/{entry.name}") else entry.name
@@ -235,7 +238,7 @@ class Snapshot:
         self._db.execute("INSERT INTO task VALUES (?, ?, ?, ?, ?)", values)
 
     def tasks(self, action: Action) -> Iterator[Task]:
-        """Yield the tasks of one kind in the order in which they were added."""
+        """Yield the tasks of one kind, in the order they were added."""
         query = f"""SELECT path, task.account_id, former_path, {ENTRY_FIELDS}
             FROM task CROSS JOIN entry ON entry.rowid = entry_row LEFT JOIN version USING (version_id)
             WHERE action = ? ORDER BY task.rowid"""
@@ -243,7 +246,10 @@ class Snapshot:
             yield Task(path, account_id, StoredEntry(*fields), former_path)
 
     def add_obsolete(self, path: bytes) -> None:
-        """Note a path of the target that the drive no longer has. It is in bytes, because it need not be UTF-8."""
+        """Record a path in the export folder that's no longer in the drive.
+
+        The path is in bytes because it may not be valid UTF-8.
+        """
         self._db.execute("INSERT INTO task (action, path) VALUES (?, ?)", (Action.SET_ASIDE.value, path))
 
     def obsolete_paths(self) -> Iterator[bytes]:
@@ -251,7 +257,7 @@ class Snapshot:
         return (path for (path,) in found)
 
     def account_file(self, owner: Owner) -> ExportedAccount:
-        """Collect the albums and marks of an account, after all places were noted."""
+        """Collect an account's albums and annotations. Call this after all export paths have been recorded."""
         for column in ("entry_id", "version_id"):
             self._db.execute(f"CREATE INDEX IF NOT EXISTS place_by_{column} ON place (account_id, {column})")
 

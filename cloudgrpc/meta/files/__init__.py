@@ -1,1 +1,1 @@
-"""Store the metadata of files and folders: versions, trash, rewind and search."""
+"""Store file and folder metadata: versions, trash, rewind and search."""

@@ -1,4 +1,4 @@
-"""Find the folders above many entries with few queries."""
+"""Look up the ancestors of many entries with few queries."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ if TYPE_CHECKING:
 
 
 class Ancestry:
-    """A cache of entries and the folders above them. Use it only within one transaction."""
+    """A cache of entries and their ancestors. Only valid within one transaction."""
 
     def __init__(self) -> None:
-        # For each ID, this holds the name, the parent's ID, and whether the entry is purged.
+        # Maps each ID to the entry's name, its parent's ID and whether it's purged.
         self._known: dict[str, tuple[str, str | None, bool]] = {}
 
     def learn(self, entry_ids: Iterable[str]) -> None:
-        """Read these entries and all folders above them."""
+        """Load these entries and all their ancestors into the cache."""
         wanted = set(entry_ids) - self._known.keys()
         while wanted:
             self._known |= {one: (name, parent, bool(purged)) for one, name, parent, purged in _links(sorted(wanted))}
             wanted = {parent for one in wanted if (parent := self._known[one][1]) is not None} - self._known.keys()
 
     def names_below(self, entry_id: str, top_id: str) -> list[str] | None:
-        """Return the names on the path from `top_id` to the entry, without the name of `top_id` itself.
+        """Return the names on the path from `top_id` to the entry, excluding the name of `top_id` itself.
 
-        Return None if the entry is not below `top_id`.
+        Return None if the entry isn't inside `top_id`.
         """
         names = []
         while entry_id != top_id:
@@ -40,7 +40,7 @@ class Ancestry:
         return names[::-1]
 
     def ids_upwards(self, entry_id: str) -> list[str]:
-        """Return the ID of the entry, followed by those of the folders above it."""
+        """Return the entry's ID, followed by the IDs of its ancestors."""
         ids = [entry_id]
         while (parent_id := self._known[ids[-1]][1]) is not None:
             ids.append(parent_id)

@@ -1,4 +1,4 @@
-"""Change the time and mode of a folder, or of a file's newest version."""
+"""Change the modification time and mode of a folder, or of a file's newest version."""
 
 from __future__ import annotations
 
@@ -25,16 +25,17 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
         return
     row.modified_ns = after.modified_ns
     row.mode = after.mode
-    # Clients must not trust a mode that a member of a share chose. A symbolic link keeps its flag, which also covers
-    # its target.
+    # Clients must not trust a mode that was set by a share member. A symbolic link keeps its `is_foreign` flag, because
+    # the flag also covers the link's target.
     if after.mode != before.mode and not (isinstance(row, Version) and row.link_target):
         row.is_foreign = not entry.is_own
     row.save(only=row.dirty_fields)
-    # A photo without a better date is dated by its time of change.
+    # A photo's date falls back to its modification time when no better date is available.
     if entry.version_id:
         dating.redate(entry.version_id)
     if entry.is_folder and after.mode == before.mode:
-        # A folder's new time needs no event. It follows the folder's contents, which have their own events.
+        # Changing only a folder's time needs no event. The time follows the folder's contents, which have their own
+        # events.
         return
     changed = kinds.AttributesChanged(path=entry.owner_path, entry_id=entry.entry_id)
     record(changed, person, entry.owner_id, entry.seen_path)

@@ -1,7 +1,8 @@
-"""Find who else can open an entry, and since when, so that bringing back the past shows them nothing new.
+"""Find who else can open an entry, and since when, so that restoring old data doesn't reveal anything new to them.
 
-An audience is the people with one share, one link, or one link to an album. It opens an entry and everything below it.
-Suspended shares and links count, because an operator can resume them. Access keys do not, because they are the owner's.
+An audience is the group of people who have one share, one link or one album link. It has access to an entry and
+everything inside it. Suspended shares and links count, because an admin can resume them. Access keys don't count,
+because they belong to the owner.
 """
 
 from __future__ import annotations
@@ -23,29 +24,29 @@ _NO_ROW = SQL("1 = 0")
 
 
 def of_drive(account_id: str) -> dict[str, int]:
-    """Return, for each entry of a drive that has audiences, the moment since which the newest one can open it."""
+    """Map each entry in a drive that has audiences to the time when its newest audience gained access."""
     return _newest(_in_drive(account_id, now()))
 
 
 def of_entries(entry_ids: Sequence[str]) -> dict[str, int]:
-    """Return the audiences of some entries, usually those of a path, in the form that `of_drive` describes."""
+    """Return the audiences of the given entries (usually one path), in the same form as `of_drive`."""
     return _newest(_at_entries(entry_ids, now()))
 
 
 def shared_among(entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of those entries that have a share of their own."""
+    """Return the IDs of the given entries that are shared directly."""
     return {entry_id for entry_id, _ in _shares_at_entries(entry_ids, now())}
 
 
 def linked_among(entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of those entries that have a link of their own, or are members of an album with a link."""
+    """Return the IDs of the given entries that have their own link, or are in an album that has a link."""
     return {entry_id for entry_id, _ in _links_at_entries(entry_ids, now())}
 
 
 def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bool:
-    """Return whether one of the audiences could not yet open a file or folder at a moment.
+    """Return whether any of the audiences didn't yet have access to a file or folder at the given time.
 
-    An audience is newer if it was added since, or if the entry was moved below it since.
+    An audience is newer if it was added after that time, or if the entry has since been moved into its folder.
     """
     if not audiences:
         return False
@@ -55,12 +56,15 @@ def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bo
 
 
 def albums_linked_since(account_id: str, moment: int) -> set[str]:
-    """Return the IDs of a drive's albums with a link that could not yet open them at a moment."""
+    """Return the IDs of a drive's albums that have a link that didn't yet give access at the given time."""
     return set(_albums_linked_since(account_id, moment, now()))
 
 
 def last_added_at(account_id: str) -> tuple[int, int]:
-    """Return when a drive got its newest share and its newest link. Unlike `of_drive`, this is always cheap."""
+    """Return when a drive's newest share and newest link were created.
+
+    Unlike `of_drive`, this is always cheap.
+    """
     return _last_share_at(account_id), _last_link_at(account_id)
 
 
@@ -80,7 +84,7 @@ def _is_link_open(moment: int) -> Any:
 
 
 def _audiences(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
-    """Return a query for the entry and the beginning of each audience that meets the condition for its kind."""
+    """Return a query for the entry and start time of each audience that meets the condition for its kind."""
     is_share_open = Share.until_at.is_null() | (Share.until_at > moment)
     is_link_open = _is_link_open(moment)
     link_since_at = _later(Link.created_at, Link.reopened_at)

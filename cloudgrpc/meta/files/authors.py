@@ -1,4 +1,4 @@
-"""Keep and show the addresses of the people who made versions."""
+"""Maintain and display the email addresses of version authors."""
 
 from __future__ import annotations
 
@@ -16,12 +16,15 @@ from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-# This stands for the author whose account was removed. Unlike "", it does not count as the owner's work.
+# Placeholder for an author whose account was removed. Unlike "", it doesn't attribute the version to the owner.
 REMOVED = "removed"
 
 
 def visible_address(made_by: str | None, person: Person | None) -> str:
-    """Return an author's address, or "" if none is known. The visitor of a link, who has no address, learns none."""
+    """Return an author's email address, or "" if it's unknown.
+
+    Link visitors, who have no email address themselves, always get "".
+    """
     return made_by if made_by and made_by != REMOVED and person and person.email else ""
 
 

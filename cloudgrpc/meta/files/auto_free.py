@@ -1,7 +1,8 @@
-"""Delete older versions when new data needs their storage, and the oldest trash, too, if the owner chose that.
+"""Free storage for new data by deleting previous versions and, if the owner has opted in, the oldest items in the
+trash.
 
-The ledger lets such a change exceed the quota. `make_way` and `repay` follow in the transaction that stores the data,
-so a change that is refused or abandoned deletes nothing.
+The ledger lets such a change exceed the quota. `make_way` and `repay` then run in the transaction that stores the data,
+so a change that is rejected or aborted deletes nothing.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ MAX_QUEUED_PATH_LENGTH = 400
 
 
 def choose(person: Person, *, is_on: bool) -> None:
-    """Switch `auto_free` on or off for the person's drive. An event is recorded only if the setting changes."""
+    """Turn `auto_free` on or off for the person's drive, and record an event if the setting changed."""
     if (
         Account.update(auto_free=is_on)
         .where(Account.account_id == person.account_id, Account.auto_free != is_on)
@@ -38,20 +39,20 @@ def choose(person: Person, *, is_on: bool) -> None:
 
 
 def make_way(owner_id: str, file_id: str) -> None:
-    """Delete the oldest versions of a file whose new version has overdrawn a drive without `auto_free`.
+    """Delete a file's oldest versions if its new version has put a drive without `auto_free` over quota.
 
-    With `auto_free`, this does nothing, because `repay` then frees the storage from the whole drive.
+    With `auto_free`, this does nothing, because `repay` frees storage from the whole drive instead.
     """
     balance = quota.balance_of(owner_id)
     if balance.auto_free or not balance.overdraft_bytes:
         return
 
-    # This returns the fewest leading versions whose sizes cover the overdraft, or all if they do not.
+    # Return the shortest prefix of `versions` whose sizes cover the overdraft, or all of them if none does.
     def enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
         return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
 
     older = [(version_id, size) for version_id, size, is_newest in past.of_file(file_id) if not is_newest]
-    # The second pass goes backwards. If a large version has to go anyway, the small ones before it may stay.
+    # The second pass runs backwards: if a large version has to go anyway, smaller ones before it may be kept.
     if chosen := enough(enough(older)[::-1]):
         size = changes.discard(owner_id, [version_id for version_id, _ in chosen])
         dropped = kinds.VersionsDropped(
@@ -72,7 +73,8 @@ def repay(person: Person, owner_id: str, path: str) -> None:
         return
     items = past.oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
     is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes
-    # The past cannot cover the overdraft if the quota was lowered. Then the change itself needed no storage.
+    # If the quota was lowered, the trash and previous versions may not cover the overdraft. In that case the change
+    # itself needed no storage.
     if is_covered or (len(items) == ITEMS_PER_STEP and past.holds(owner_id, balance.overdraft_bytes)):
         _delete(owner_id, items, balance.overdraft_bytes, path)
 

@@ -1,4 +1,6 @@
-"""List a folder with only what `ls` shows of each file. Plain rows cost a third of what `folder_lists.page` builds."""
+"""List a folder with only the file details that `ls` shows. Plain rows cost a third of what `folder_lists.page`
+builds.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Person
 
-# These are the columns of `_files`.
+# The columns returned by `_files`.
 BriefFile = tuple[str, str, int, int, int | None, str, int]
 
 
@@ -24,7 +26,7 @@ BriefFile = tuple[str, str, int, int, int | None, str, int]
 class BriefPage:
     folders: list[Folder]
     files: list[BriefFile]
-    # This field and the next mean the same as in `folder_lists.Page`.
+    # `last` and `rename_count` have the same meaning as in `folder_lists.Page`.
     last: tuple[str, str, str] | None
     rename_count: int = 0
 
@@ -32,11 +34,11 @@ class BriefPage:
 def page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
 ) -> BriefPage:
-    """Return a page of a folder's subfolders and then its files, as `folder_lists.page` does without the trash.
+    """Return a page of a folder's subfolders and then its files, like `folder_lists.page` without trash.
 
-    `after` is the `last` of the previous page. With `is_natural`, names are sorted as people sort them, and not by code
-    points. A list of several pages carries the folder's count of renames, by which a client notices that a rename may
-    have moved an entry between pages.
+    `after` is the previous page's `last`. With `is_natural`, names are sorted in natural order rather than by code
+    point. A listing with several pages includes the folder's rename count, so that a client can detect that a rename
+    may have moved an entry between pages.
 
     Raises: Missing.
     """
@@ -51,9 +53,9 @@ def page(
 def _page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
 ) -> BriefPage:
-    """List the subfolders in full detail, and fill the rest of the page with plain rows of files.
+    """List the subfolders in full detail, and fill the rest of the page with plain file rows.
 
-    `after` and the page's `last` are the kind, the sort key and the ID of the entry after which a page begins.
+    `after` and the page's `last` are cursors: the kind, sort key and ID of the entry after which a page starts.
     """
     first = folder_lists.page(
         person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural

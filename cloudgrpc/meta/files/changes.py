@@ -29,9 +29,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Move:
-    """The target of a move, and the new name ("" keeps the name)."""
+    """The destination of a move, and the new name ("" keeps the current name)."""
 
-    # None keeps the present folder, and "" is the root folder.
+    # None keeps the current folder, and "" means the root folder.
     folder_id: str | None
     name: str = ""
     expected_version: int | None = None
@@ -41,11 +41,11 @@ class Move:
 class Removal:
     """The conditions under which an entry may be deleted."""
 
-    # A file's newest version must have this number. None allows any.
+    # The number that a file's newest version must have. None allows any.
     expected_version: int | None = None
-    # The entry must be a folder.
+    # Whether the entry must be a folder.
     is_of_folder: bool = False
-    # A folder must be empty.
+    # Whether a folder must be empty.
     only_empty: bool = False
     # The change token that the entry must have. "" allows any.
     if_match: str = ""
@@ -61,10 +61,12 @@ ANY = Removal()
 def make_folder(
     person: Person, parent_id: str, name: str, limits: Limits, attributes: Attributes = NO_ATTRIBUTES
 ) -> Folder:
-    """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries.
+    """Create a folder.
 
-    `attributes` has the client's time of change and mode. A folder that a member of a share creates is marked as
-    foreign, so that clients do not trust its mode.
+    `attributes` contains the modification time and mode sent by the client. A folder created by a share member is
+    marked as foreign, so that clients don't trust its mode.
+
+    Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries.
     """
     parent = reach_to_change(person, parent_id, "Folder").check_writable()
     if not parent.is_folder:
@@ -94,7 +96,7 @@ def make_folder(
 def move(person: Person, entry_id: str, to: Move, limits: Limits, *, along_with: Sequence[Update] = ()) -> str:
     """Move or rename a file or folder. Return its new path as the person sees it.
 
-    `along_with` has more updates of the entry, which are applied in the same step unless the move is rejected.
+    `along_with` lists further updates to the entry, which are applied in the same step unless the move is rejected.
 
     Raises: Missing, InvalidField for the root folder, ReadOnlyShare, OwnerOnly for the shared entry itself, OtherDrive,
     NameTaken, FolderCycle, VersionMoved, TooDeep, PathTooLong.
@@ -128,7 +130,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
     OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
     entry = reach_to_change(person, entry_id, conditions.what).check_movable("file_id")
-    # An access key for backups bypasses the trash in its owner's drive.
+    # A backup access key bypasses the trash in its owner's drive.
     if tree.keeps_no_past(person, entry.owner_id):
         purge(person, entry_id, conditions)
         return False
@@ -140,12 +142,12 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
 
 
 def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
-    """Permanently delete an entry with everything in it, and return the freed bytes. It may be in the trash or not.
+    """Permanently delete an entry and its contents, whether or not it's in the trash. Return the bytes freed.
 
-    The freed bytes can be used again at once. The module `purging` deletes the rows later, in small steps. Then the
-    grace period of the chunks begins.
+    The freed storage is available immediately. The `purging` module deletes the rows later in small batches, after
+    which the chunks' grace period starts.
 
-    Raises: the same errors as `trash`, and OwnerOnly if the entry belongs to somebody else.
+    Raises: the same errors as `trash`, and OwnerOnly if the entry belongs to someone else.
     """
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
@@ -163,7 +165,7 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
 
 
 def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
-    """Mark entries as permanently deleted, with everything in them. Return the freed bytes by entry ID.
+    """Mark entries and their contents as permanently deleted. Return the bytes freed, by entry ID.
 
     The entries must belong to this account, and the caller must have locked its drive. No entry may be inside another.
     """
@@ -171,12 +173,12 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
 
 
 def discard(owner_id: str, version_ids: Sequence[str]) -> int:
-    """Permanently delete versions of one file, other than its newest. Return the freed bytes.
+    """Permanently delete some previous versions of one file. Return the bytes freed.
 
-    The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
-    rows in small steps. The caller must have locked the drive.
+    The versions are moved to a new entry that is marked as permanently deleted. The `purging` module then deletes their
+    rows in small batches. The caller must have locked the drive.
     """
-    # Open uploads to this file may have counted on freeing these versions, and no longer can.
+    # Unfinished uploads to this file may have been relying on freeing these versions, which they no longer can.
     quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
     totals.remove_versions(owner_id, version_ids)
     moment = now()
@@ -194,7 +196,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     size = 0
     for batch in tree.batches(version_ids):
         chosen = Version.version_id.in_(batch)
-        # Extra versions, which are kept beyond the limit on versions, never count in the quota.
+        # Extra versions, which are kept beyond the version limit, never count towards the quota.
         counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
         count = count + len(counted)
         size = size + sum(size_bytes for (size_bytes,) in counted)
@@ -205,7 +207,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
 
 
 def reach_to_change(person: Person, entry_id: str, what: str = "File") -> Reached:
-    """Lock the drive that contains an entry, and return the entry's present state. Raises: Missing."""
+    """Lock the drive that contains an entry, and return the entry's current state. Raises: Missing."""
     owner_id = tree.reach(person, entry_id, what).owner_id
     tree.lock([owner_id])
     return tree.reach(person, entry_id, what)
@@ -238,13 +240,13 @@ def record(
     change: Change | None = None,
     by: str | None = None,
 ) -> None:
-    """Record an event in the owner's drive. `person` caused it, and may be somebody who got a share.
+    """Record an event in the owner's drive, caused by `person`, who may be a share member.
 
-    That person sees `seen_path` and `seen_source` for the facts `path` and `source`, because only the owner may see the
-    folders above the shared entry.
+    A member sees `seen_path` and `seen_source` in place of the event's `path` and `source` fields, because only the
+    owner may see the folders above the shared entry.
 
-    `change` is what the history of the folders above the entry shows. For the owner's own change, `by` replaces the
-    author that the event names.
+    `change` is what appears in the history of the entry's ancestor folders. For the owner's own changes, `by` overrides
+    the author named in the event.
     """
     if change and person.key:
         change = change.without_temporary_files()
@@ -258,9 +260,12 @@ def record(
 
 
 def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> None:
-    """Check that a moved entry and its contents are not too deep in the target folder. Raises: TooDeep, PathTooLong."""
+    """Check that a moved entry and its contents will stay within the depth and path length limits.
+
+    Raises: TooDeep, PathTooLong.
+    """
     if target.depth < moved.depth and target.path_bytes + tree.path_bytes(name) <= moved.path_bytes:
-        # No path gets deeper or longer, so the folder's contents need no check.
+        # No path gets deeper or longer, so there is no need to check the folder's contents.
         return
     height, longest = tree.extent_below(moved.entry_id) if moved.is_folder else (0, 0)
     tree.check_place(target, name, limits, height, longest)

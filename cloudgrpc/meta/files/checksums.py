@@ -1,4 +1,4 @@
-"""Keep the checksums of versions, and settle claimed digests, once the gateway has read their content."""
+"""Store version checksums, and confirm or correct claimed digests once the gateway has read the content."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class StoredContent:
-    """What is needed to read the content of a version."""
+    """The details needed to read a version's content."""
 
     name: str
     size_bytes: int
@@ -51,31 +51,33 @@ class _Row:
 
 
 def known(version_ids: Sequence[str]) -> dict[str, str]:
-    """Return the checksums of those versions that have some. Raises: MasterKeyMissing."""
+    """Return the checksums of the given versions, omitting versions that have none. Raises: MasterKeyMissing."""
     rows = (row for row in _rows(version_ids) if row.checksums)
     opened = {row.version_id: sealing.listed_digest(row.owners_key, row.wrapped_key, row.checksums) for row in rows}
     return {version_id: text for version_id, text in opened.items() if text}
 
 
 def content(version_id: str) -> StoredContent:
-    """Find a version, whoever owns it. Raises: Missing, KeyDamaged, MasterKeyMissing."""
+    """Look up a version, regardless of who owns it. Raises: Missing, KeyDamaged, MasterKeyMissing."""
     row = _row(version_id)
     return StoredContent(row.name, row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key))
 
 
 def claims_to_verify() -> list[str]:
-    """Return the versions whose claimed digests others than the sender may need, the newest first.
+    """Return the versions whose claimed digests may be needed by someone besides the uploader, newest first.
 
-    An owner's own uploads wait until the owner shares something. Until then, their bytes never pass the gateway.
-    Versions whose job is running, or waits after a failure, are left out.
+    An owner's own uploads aren't verified until the owner shares something. Until then, their bytes never pass through
+    the gateway. Versions whose job is running, or is waiting to retry after a failure, are omitted.
     """
     return _claims_to_verify(now())
 
 
 def take_job(version_id: str) -> queue.Attempt | None:
-    """Begin an attempt to verify a claim. Return None if another one is running, or has failed too recently.
+    """Start an attempt to verify a claim. Return None if another attempt is running or failed too recently.
 
-    Sharing a folder can make thousands of claims worth verifying, so a claim gets its job only at the first attempt.
+    Sharing a folder can make thousands of claims worth verifying, so a claim's job isn't created until the first
+    attempt.
+
     Raises: Missing.
     """
     queue.add(DIGEST, version_id, account_id=_row(version_id).owner_id, version_id=version_id)
@@ -83,17 +85,20 @@ def take_job(version_id: str) -> queue.Attempt | None:
 
 
 def settle(version_id: str, digest: str, checksums: str) -> None:
-    """Record what the gateway has computed from a version's content. Raises: Missing, KeyDamaged, MasterKeyMissing.
+    """Store the digest and checksums that the gateway computed from a version's content.
 
-    A false claim is corrected and reported to the owner. The version stays, because its bytes may be somebody's work.
+    A claim is a digest that a client reported for a direct upload, whose bytes the gateway didn't see. A false claim is
+    corrected and reported to the owner. The version is kept, because it may contain someone's work.
 
-    A claim is a digest that a client reported for a direct upload, whose bytes the gateway did not see. `digest` and
-    `checksums` (SHA-1 and MD5, for WebDAV) arrive unencrypted, and are stored encrypted if the version is.
+    `digest` and `checksums` (SHA-1 and MD5, for WebDAV) are passed in unencrypted, and are stored encrypted if the
+    version is encrypted.
+
+    Raises: Missing, KeyDamaged, MasterKeyMissing.
     """
     row = _row(version_id)
     seal = sealing.seal_of(row.owners_key, row.wrapped_key)
     stored_digest, stored_checksums = (seal.close_digest(text) if seal else text for text in (digest, checksums))
-    # Another gateway may have settled the version meanwhile, or given it a key.
+    # In the meantime, another gateway may have verified the version or given it a key.
     is_as_read = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
     settled = Version.update(
         checksums=stored_checksums, claimed_by="", digest=stored_digest if row.claimed_by else row.digest
@@ -114,8 +119,8 @@ def _row(version_id: str) -> _Row:
 
 @prepared.rows(str)
 def _claims_to_verify(moment: int) -> Any:
-    """Return the versions with a claimed digest that a member sent, or whose owner shares anything."""
-    # This is written as in the partial index, which SQLite does not match with a parameter.
+    """Return the versions with a claimed digest that a member uploaded, or whose owner shares anything."""
+    # Written exactly as in the partial index. SQLite won't match the index if a parameter is used.
     is_claimed = Version.claimed_by != SQL("''")
     is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))
     is_its_job = (Job.kind == DIGEST.name) & (Job.subject == Version.version_id)

@@ -1,4 +1,4 @@
-"""List the chunks of a version in order, each with the nodes that hold a copy of it."""
+"""List a version's chunks in order, each with the nodes that store a copy of it."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
 
 
-# A row describes one copy. It has the version, the chunk's position, ID, length and checksum, whether the chunk is
-# encrypted, and the copy's node and state.
+# One row per copy: the version ID; the chunk's position, ID, length and checksum; whether the chunk is encrypted; and
+# the copy's node and state.
 _CopyRow = tuple[str, int, str, int, str, int, str | None, str | None]
 
 
 @dataclass(frozen=True)
 class Holder:
-    """A node with a copy of a chunk."""
+    """A node that stores a copy of a chunk."""
 
     node_id: str
     is_good: bool
@@ -34,9 +34,9 @@ class Holder:
 
 @dataclass(frozen=True)
 class Piece:
-    """A chunk of a version, with everything that is needed to read it.
+    """One chunk of a version, with everything needed to read it.
 
-    `holders` are the nodes with copies, except for copies that are about to be deleted.
+    `holders` lists the nodes that store a copy, excluding copies that are marked for deletion.
     """
 
     position: int
@@ -44,15 +44,15 @@ class Piece:
     length: int
     checksum: str
     holders: tuple[Holder, ...]
-    # The seal is None if the chunk is not encrypted.
+    # None if the chunk isn't encrypted.
     seal: Seal | None = field(default=None, repr=False, compare=False)
 
 
 def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:
-    """Return up to `limit` chunks of a version in order, beginning after the position `after`. -1 is the start.
+    """Return up to `limit` chunks of a version in order, starting after position `after` (-1 for the start).
 
-    `seal` is the version's Seal, or None if the version was not encrypted when the file was looked up. If it has been
-    encrypted since then, its Seal is read here.
+    `seal` is the version's Seal, or None if the version wasn't encrypted when the file was looked up. If it has been
+    encrypted since then, its Seal is loaded here.
     """
     rows = _copies_between(version_id, after, last=after + limit)
     if seal is None and any(is_sealed for *_, is_sealed, _node_id, _state in rows):
@@ -62,15 +62,16 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
 
 
 def pieces_at(position: int, seals: Mapping[str, Seal | None]) -> dict[str, Piece]:
-    """Return the chunk at one position of each version that has one. Both mappings are by version ID.
+    """Return the chunk at `position` of each version that has one.
 
-    No Seal is read here. A caller that only fetches the stored bytes passes None, and so meets no damaged key.
+    Both `seals` and the result are keyed by version ID. This function never loads a Seal. A caller that only fetches
+    the stored bytes passes None, so it isn't affected by damaged keys.
     """
     return dict(_pieces_of(_copies_at(position, list(seals)), seals))
 
 
 def _pieces_of(rows: Iterable[_CopyRow], seals: Mapping[str, Seal | None]) -> Iterator[tuple[str, Piece]]:
-    """Yield each chunk with the ID of its version. The rows of one chunk must follow each other."""
+    """Yield each chunk with its version ID. The rows for one chunk must be consecutive."""
     for chunk_columns, copies in itertools.groupby(rows, key=lambda row: row[:6]):
         version_id, position, chunk_id, length, checksum, is_sealed = chunk_columns
         seal = seals[version_id] if is_sealed else None
@@ -104,5 +105,8 @@ def _keys(version_id: str) -> Any:
 
 
 def _holders(copies: Iterable[tuple[Any, ...]]) -> tuple[Holder, ...]:
-    """Return the nodes with copies of a chunk. A chunk without copies has a single row, in which the node is None."""
+    """Return the nodes that store copies of a chunk.
+
+    A chunk without copies has a single row whose node is None.
+    """
     return tuple(Holder(node_id, state == "good") for *_, node_id, state in copies if node_id is not None)

@@ -1,7 +1,7 @@
-"""Find the versions of a person's own drive that may hold the content of a local file.
+"""Find versions in a person's own drive that may have the same content as a local file.
 
-Digests are encrypted, so versions are found by their size. Only those that the person may read are returned, and
-`digests` decides whether their digest counts.
+Digests are encrypted, so versions are looked up by size. Only versions that the person may read are returned, and the
+`digests` module decides whether their digests can be trusted.
 """
 
 from __future__ import annotations
@@ -43,15 +43,15 @@ class Holder:
     claimed_by: str
     checksums: str
     is_newest: bool
-    # One of the version's chunks has no good copy.
+    # Whether any of the version's chunks has no good copy.
     is_lost: bool
-    # One of the version's chunks has no good copy on an online node.
+    # Whether any of the version's chunks has no good copy on an online node.
     is_unreachable: bool
     is_live: bool = False
 
 
 class Holders:
-    """Looks up versions for one person, and caches what it reads. Use it only within one transaction."""
+    """A cached version lookup for one person. Only valid within one transaction."""
 
     def __init__(self, person: Person) -> None:
         self._person = person
@@ -68,15 +68,17 @@ class Holders:
         return {holder.version_id: holder for holder in self._readable(found)}
 
     def of_size(self, size_bytes: int, limit: int = ALL, modified_ns: int | None = None) -> list[Holder]:
-        """Return up to `limit` versions of this size. With `modified_ns`, only those changed in the same second.
+        """Return up to `limit` versions of this size.
 
-        Only versions that the person may read count, also older ones and those in the trash. They are the candidates
-        whose digests the caller compares with that of a local file.
+        With `modified_ns`, return only versions modified in the same second. Only versions that the person may read are
+        included, but these may be previous versions or in the trash. The caller compares their digests with that of a
+        local file.
         """
         second = None if modified_ns is None else modified_ns // SECOND_NS
         key = size_bytes, limit, second
         if key not in self._of_size:
-            # Files outside the folder of a key must not use up the limit, or the answer would reveal them.
+            # Files outside an access key's folder must not use up the limit, or the response would reveal that they
+            # exist.
             max_count = ALL if tree.is_confined(self._person) else limit
             if second is None:
                 found = _with_size(self._person.account_id, size_bytes, max_count)
@@ -95,7 +97,7 @@ class Holders:
         return self._digests[holder.version_id]
 
     def _readable(self, found: Sequence[Holder]) -> list[Holder]:
-        """Set `is_live` on each version, and return those that are live or in a trash that the person can open."""
+        """Set `is_live` on each version, and return those that are live or in a trash the person can open."""
         self._ancestry.learn(holder.parent_id for holder in found if holder.parent_id)
         for holder in found:
             names = holder.parent_id and self._ancestry.names_below(holder.parent_id, self._person.root_id)
@@ -109,12 +111,12 @@ class Holders:
 
 
 def _span(second: int) -> tuple[int, int]:
-    """Return the first and last nanosecond of a second, within what the column can hold."""
+    """Return the first and last nanosecond of a second, clamped to the column's range."""
     return max(second * SECOND_NS, -(1 << 63)), min((second + 1) * SECOND_NS, 1 << 63) - 1
 
 
 def _lacks(copies: Any) -> Any:
-    """Return the condition that a chunk of the version has no good one among these copies."""
+    """Return a condition that is true if any chunk of the version has no good copy among `copies`."""
     good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
     content = Extent.select(Extent.position).where(Extent.version == Version.version_id, IS_CONTENT)
     return fn.EXISTS(content.where(~fn.EXISTS(good)))
@@ -138,7 +140,7 @@ def _holders(account_id: str) -> Any:
             _lacks(Copy.select(Copy.node).join(Node).where(Node.is_online)).alias("is_unreachable"),
         )
         .join(Entry)
-        # The concatenation keeps the database from reading the whole drive by the index of accounts.
+        # The concatenation stops the database from using the account index, which would read the whole drive.
         .where(Entry.account.concat("") == account_id)
     )
 

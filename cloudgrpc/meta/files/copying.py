@@ -1,4 +1,4 @@
-"""Copy files and folders as new rows that refer to the same chunks. No chunk is read or sent."""
+"""Copy files and folders by creating new rows that refer to the same chunks. No chunks are read or transferred."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class CopyTo:
-    """The target of a copy."""
+    """The destination of a copy."""
 
-    # The ID "" stands for the root folder.
+    # The destination folder, or "" for the root folder.
     folder_id: str
-    # With "", the copy keeps the name.
+    # The copy's name, or "" to keep the original name.
     name: str = ""
-    # If a file of that name exists, it gets the content as a new version.
+    # Whether an existing file with the same name gets the content as a new version.
     replace: bool = False
-    # This must be the existing file's newest version. With 0 no file may exist, and None accepts any.
+    # The number that the existing file's newest version must have. 0 means no file may exist, and None accepts any.
     expected_version: int | None = None
     # The finished copy of a large folder, when the request runs for the second time. See `folder_copies`.
     draft: Draft | None = None
@@ -44,7 +44,7 @@ class CopyTo:
 
 @dataclass(frozen=True)
 class Copied:
-    # This is the ID of the copy.
+    # The ID of the copy.
     entry_id: str
     files: int
     folders: int
@@ -62,7 +62,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
     """
     tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
     source = tree.reach(person, entry_id)
-    # A member who joined by an invitation link must not copy content that an operator has taken down.
+    # A member who joined through an invitation link must not copy content that an admin has taken down.
     gate.check_copy(person, source)
     target = tree.reach_folder(person, to.folder_id).check_writable()
     name = to.name or source.name
@@ -81,15 +81,18 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         tree.check_place(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
     _record(person, source, target, name, copied, action="changed" if existing else "added")
-    # With `auto_free`, the copy may have exceeded the quota. The oldest trash and versions then make room.
+    # With `auto_free`, the copy may have exceeded the quota. If so, delete the oldest trash and versions to make room.
     auto_free.repay(person, target.owner_id, inside(target.owner_path, name))
     return copied
 
 
 def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None:
-    """Give a file the content of another, even if the person cannot reach its folder. Raises: QuotaExceeded.
+    """Overwrite a file with another file's content, even if the person has no access to its folder.
 
-    The caller must have locked both drives and checked the access. It then prunes, and repays an overdraft.
+    The caller must have locked both drives and checked access. Afterwards, the caller prunes the versions and repays
+    any overdraft.
+
+    Raises: QuotaExceeded.
     """
     gate.check_copy(person, source)
     _, size_bytes = _add_version(person, source, file, file, keep)
@@ -97,15 +100,15 @@ def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None
 
 
 def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied, *, action: str) -> None:
-    """Record the event of a copy in the target's drive.
+    """Record a copy event in the target's drive.
 
-    `target` is the copy's folder, or the overwritten file itself if `name` is "". `action` is "added" or "changed", for
-    the history of folders.
+    `target` is the destination folder, or the overwritten file itself if `name` is "". `action` is "added" or
+    "changed", and appears in the folder history.
     """
     if source.owner_id == target.owner_id:
         source_path = source.owner_path
     else:
-        # The owner of the target may have no right to know the source's path.
+        # The target's owner may not be allowed to see the source's path.
         source_path = source.seen_path if target.is_own else source.name
     path, seen_path = (inside(one, name) if name else one for one in (target.owner_path, target.seen_path))
     event = kinds.Copied(
@@ -121,7 +124,7 @@ def _record(person: Person, source: Reached, target: Reached, name: str, copied:
 
 
 def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: str) -> None:
-    """Check that an entry of that name may be replaced, if there is one. Raises: NameTaken, VersionMoved."""
+    """Check that the existing entry with this name, if any, may be replaced. Raises: NameTaken, VersionMoved."""
     if existing is not None:
         can_replace = to.replace and {source.kind, existing.kind} == {"file"} and existing.entry_id != source.entry_id
         if not can_replace:
@@ -141,8 +144,9 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
 def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
     """Add the source's content to `file` as its newest version. Return that version's number and size.
 
-    `target` is the file or its folder, and says whose drive pays. `keep` is how many versions a file may have. The
-    quota already counts on the versions that this one pushes out, so the caller must prune them.
+    `target` is the file or its folder, and determines whose quota is charged. `keep` is the maximum number of versions
+    per file. The quota check assumes that the versions pushed out by this one will be deleted, so the caller must prune
+    them.
     """
     version = Version.get_by_id(source.version_id)
     owner_id = target.owner_id
@@ -158,19 +162,19 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     versions.inherit_mode(added, Version.get_by_id(file.version_id))
     if added.is_dirty():
         added.save(only=added.dirty_fields)
-    # The owner may exceed the quota if deleting older versions of this file makes up for it.
+    # The owner may exceed the quota if deleting previous versions of this file makes up for it.
     if is_overdrawn:
         auto_free.make_way(owner_id, file.entry_id)
     return number, version.size_bytes
 
 
 def _is_foreign(source: Reached, target: Reached) -> bool:
-    """Return whether the modes and links of a copy are not its owner's choice."""
+    """Return whether the copy's modes and symbolic links were chosen by someone other than its owner."""
     return not (source.is_own and target.is_own)
 
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
-    """Charge the target's quota, and create a file in `target` with the source's newest version as its first."""
+    """Charge the target's quota, and create a file in `target` from the source's newest version."""
     version = Version.get_by_id(source.version_id)
     quota.add(target.owner_id, items.NEW_FILE, actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, version.size_bytes)
@@ -227,7 +231,7 @@ def _result_of(draft: Draft) -> Copied:
 
 
 def _make_top(source: Reached, target: Reached, name: str, parent_id: str | None) -> str:
-    """Create the row of the copied file, or of the top folder, still without contents. Return its ID."""
+    """Create the empty entry for the copied file or top-level folder, and return its ID."""
     moment = now()
     original = provenance.original_for_copy(source.entry_id)
     entry = Entry.create(

@@ -1,4 +1,4 @@
-"""Read what tells whether a date in an HTTP precondition stands for the present content of a file."""
+"""Load the data needed to tell whether a date in an HTTP precondition refers to a file's current content."""
 
 from __future__ import annotations
 
@@ -17,10 +17,13 @@ if TYPE_CHECKING:
 
 
 def history(person: Person, file: File) -> DateHistory:
-    """Return the history of a file to which the person has access. Raises: Missing.
+    """Return the date history of a file that the person has access to.
 
-    It has the dates of the file's versions with other content, and the time of the drive's last event, in seconds. A
-    date alone does not identify a content, because two versions can share a second and clients set dates freely.
+    The history contains the dates of the file's versions with different content, and the time of the drive's last
+    event, in seconds. A date alone doesn't identify the content, because two versions can be stored in the same second
+    and clients can set any date.
+
+    Raises: Missing.
     """
     versions = {one.version_id: one for one in Version.select().where(Version.entry == file.file_id)}
     shown = versions.pop(file.version_id, None)
@@ -29,7 +32,7 @@ def history(person: Person, file: File) -> DateHistory:
     owner_id = Entry.select(Entry.account).where(Entry.entry_id == file.file_id).scalar()
     owners_key = sealing.wrapped_of(owner_id)
     others = [one for one in versions.values() if not digests.have_same_bytes(one, shown, owners_key, person)]
-    # The page shows when a version was stored, and WebDAV the time that its sender reported.
+    # The web app shows when a version was stored, while WebDAV shows the time reported by the uploader.
     dates = {one.created_at // 10**6 for one in others}
     dates |= {one.modified_ns // 10**9 for one in others if one.modified_ns is not None}
     changed_at = Event.select(Event.at).where(Event.account_id == owner_id).order_by(Event.event_id.desc()).limit(1)

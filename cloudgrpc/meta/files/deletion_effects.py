@@ -1,7 +1,7 @@
-"""Describe what the owner gains and loses by deleting a file, so that they can choose before they delete.
+"""Describe what the owner would gain and lose by deleting a file, so that they can make an informed choice.
 
-The quota counts every file by its logical size. So a duplicate frees its whole size, even if it shares its chunks with
-the file that stays. The storage is free only once the file has left the trash.
+The quota counts every file by its logical size, so deleting a duplicate frees its full size, even if it shares chunks
+with the file that is kept. The storage is only freed once the file is removed from the trash.
 """
 
 from __future__ import annotations
@@ -28,26 +28,26 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class DeletableFile:
-    """A live file, with the effects of its deletion."""
+    """A live file, and the effects of deleting it."""
 
     file: File
     path: str
-    # This is the size of all its versions that count in the quota.
+    # The total size of the file's versions that count towards the quota.
     freed_bytes: int
     older_version_count: int
 
-    # Each of these three also holds if it is true of a folder above the file. The link may be that of an album.
+    # These three flags are also set if they apply to one of the file's ancestors. The link may be an album link.
     has_link: bool
     is_in_album: bool
     is_deletable_by_others: bool
 
-    # These are the shared ones among the file and the folders above it.
+    # The IDs of the shared entries among the file and its ancestors.
     shared_ids: frozenset[str]
 
-    # Only duplicates have these: the video of a Live Photo, and the number of entries in the file's folder.
+    # Only set for duplicates: the video of a Live Photo, and the number of entries in the file's folder.
     motions: Sequence[File] = ()
     folder_entry_count: int = 0
-    # The members of a share would miss this duplicate, although the first of its group stays.
+    # Whether share members would miss this duplicate, even though the first file in its group is kept.
     is_needed_by_members: bool = False
 
     def with_motion(self, video: DeletableFile) -> DeletableFile:
@@ -67,12 +67,12 @@ class DeletableFile:
 
     @property
     def is_in_use(self) -> bool:
-        """Return whether anything would be lost with the file that an equal file does not replace."""
+        """Return whether deleting the file would lose anything that a duplicate can't replace."""
         return self.has_link or self.is_shared or self.older_version_count > 0
 
 
 def describe(person: Person, file_ids: list[str]) -> list[DeletableFile]:
-    """Describe live files of the person's own drive, in the order of their IDs in `file_ids`."""
+    """Describe live files in the person's own drive, in the order of `file_ids`."""
     root = tree.reach_folder(person, "")
     files = searching.files_by_id(person, root, file_ids)
     version_counts = dict(_version_counts(file_ids))
@@ -80,7 +80,7 @@ def describe(person: Person, file_ids: list[str]) -> list[DeletableFile]:
     for batch in tree.batches(file_ids):
         freed_bytes |= tree.bytes_below(Entry.entry_id.in_(batch))
 
-    # A link, a share or an album reaches a file also through any folder above it.
+    # A link, share or album also applies to a file through any of the file's ancestors.
     ancestry = Ancestry()
     ancestry.learn(file_ids)
     chains = {file_id: ancestry.ids_upwards(file_id) for file_id in file_ids}
@@ -119,5 +119,8 @@ def _shared_for_writing(ids: Sequence[str], moment: int) -> Any:
 
 @prepared.rows(str)
 def _album_members_among(ids: Sequence[str]) -> Any:
-    """Return the entries that are in an album. A selection is no album to its owner, but only the content of a link."""
+    """Return the entries that are in an album.
+
+    Selections don't count: to the owner, a selection is just the content of a link, not an album.
+    """
     return AlbumMember.select(AlbumMember.entry).join(Album).where(AlbumMember.entry.in_(ids), ~Album.is_selection)

@@ -1,6 +1,6 @@
-"""Describe files and folders as clients see them: the one query for their columns, and its conversion to records.
+"""Describe files and folders as clients see them: the shared query for their columns, and its conversion to records.
 
-Lookups, lists and searches add their own conditions to the query `listed`, and convert its rows here.
+Lookups, listings and searches add their own conditions to the `listed` query, and use this module to convert the rows.
 """
 
 from __future__ import annotations
@@ -31,25 +31,25 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# This expression gives the time of change of either a file or a folder.
+# The modification time of either a file or a folder.
 MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)
 
 
 IS_NEWEST = Entry.version_id == Version.version_id
 
 
-# A frozen class would take five times as long to create, which long lists would notice.
+# Not frozen: a frozen dataclass takes five times as long to create, which is noticeable in long listings.
 @dataclass(slots=True)
 class File:
     """A file with its newest version or the requested one. Times are microseconds since 1970."""
 
     file_id: str
-    # This is "" if the person may not see the parent.
+    # Empty if the person isn't allowed to see the parent.
     parent_id: str
     name: str
     size_bytes: int
     mime_type: str
-    # This is "" if the person must not rely on the digest.
+    # Empty if the person must not rely on the digest.
     digest: str
     version: int
     created_at: int
@@ -58,17 +58,17 @@ class File:
     is_shared: bool
     version_id: str
     chunk_count: int = 0
-    # The seal is None if the file is not encrypted, or if the caller does not need it.
+    # None if the file isn't encrypted, or if the caller doesn't need the seal.
     seal: Seal | None = field(default=None, repr=False, compare=False)
     attributes: Attributes = NO_ATTRIBUTES
-    # Another person's unverified claim stands here instead of in `digest`. It can only make a download fail.
+    # Another person's unverified claim goes here instead of in `digest`. The worst it can do is make a download fail.
     claimed_digest: str = ""
     is_favourite: bool = False
     is_hidden: bool = False
-    # Only a picture, a video or a PDF has these details.
+    # Only set for pictures, videos and PDFs.
     media: MediaInfo | None = None
     entry_number: int = 0
-    # `authors.visible_address` decides what appears here.
+    # The author's email address, as filtered by `authors.visible_address`.
     made_by: str = ""
     owner_id: str = ""
 
@@ -76,7 +76,7 @@ class File:
 @dataclass(frozen=True)
 class Folder:
     folder_id: str
-    # This is "" for the root folder, and if the person may not see the parent.
+    # Empty for the root folder, or if the person isn't allowed to see the parent.
     parent_id: str
     name: str
     created_at: int
@@ -89,14 +89,14 @@ class Folder:
     is_hidden: bool = False
     attributes: Attributes = NO_ATTRIBUTES
     entry_number: int = 0
-    # This is the size of the newest versions of all files below the folder.
+    # The total size of the newest versions of all files in the folder, at any depth.
     size_bytes: int = 0
-    # The stamp changes with anything in or below the folder.
+    # The change token, which changes whenever anything in the folder does, at any depth.
     stamp: str = ""
 
 
 class Listed(media.Columns):
-    """A row of `listed`. For a folder, the columns of the version are None."""
+    """A row of the `listed` query. For a folder, the version columns are None."""
 
     entry_id: str
     parent: str | None
@@ -121,15 +121,15 @@ class Listed(media.Columns):
     made_by: str
     is_foreign: bool
     owner_id: str
-    # This column and the next three are present only with `with_digests`.
+    # These four columns are only present with `with_digests`.
     digest: NotRequired[str]
     claimed_by: NotRequired[str]
     wrapped_key: NotRequired[str]
     owners_key: NotRequired[str]
-    # A page is ordered by this column or by the next.
+    # A page is sorted by one of these two columns.
     name_key: NotRequired[str]
     sort_key: NotRequired[str]
-    # `mark_favourites` adds this key.
+    # Added by `mark_favourites`.
     is_favourite: NotRequired[bool]
 
 
@@ -139,10 +139,10 @@ def listed(*, with_digests: bool = True) -> Any:
 
 
 def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
-    """Return a query for entries, each joined with the version that meets the condition `version`, as `Listed` rows.
+    """Return a query for `Listed` rows, joining each entry with the version that matches `version`.
 
     An outer `join` includes folders, which have no version. `with_digests` adds the digest and the keys that decrypt
-    it. Long lists omit them, because decrypting takes most of their time.
+    it. Long listings omit these, because decryption would take most of their time.
     """
     sealed = (
         Version.digest,
@@ -185,14 +185,14 @@ def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_dig
 
 
 def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
-    """Convert rows of the query `listed` to folders and files.
+    """Convert rows of the `listed` query to folders and files.
 
-    `is_own` says that the person owns them. Only the owner may see whether they are shared.
+    `is_own` is True if the person owns them. Only the owner may see whether they are shared.
     """
     folder_rows = [row for row in found if row["kind"] == "folder"]
     file_rows = [row for row in found if row["kind"] == "file"]
 
-    # These facts are looked up for all rows at once, instead of with a query for each row.
+    # Look up these details for all rows together, to avoid one query per row.
     counts = child_counts([row["entry_id"] for row in folder_rows])
     shared: set[str] = set()
     if is_own:
@@ -205,14 +205,17 @@ def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tu
 
 
 def unsealed(row: Listed, person: Person, *, is_top: bool = False) -> File:
-    """Return a row of `listed` as `files.readable` does. The caller must have checked the access."""
+    """Convert a `listed` row to a file, like `files.readable`. The caller must have checked access."""
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
     count = chunking.chunk_count(row["size_bytes"])
     return file_to_list(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
 
 
 def file_to_read(row: Listed, shared: set[str], person: Person, *, is_top: bool = False) -> File:
-    """Return a file whose content can be read, with its seal. Raises: MasterKeyMissing, KeyDamaged, Missing."""
+    """Return a file with its seal, so that its content can be read.
+
+    Raises: MasterKeyMissing, KeyDamaged, Missing.
+    """
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
     return file_to_list(row, shared, person, is_top=is_top, chunk_count=count_chunks(row["version_id"]), seal=seal)
 
@@ -226,11 +229,11 @@ def file_to_list(
     chunk_count: int = 0,
     seal: Seal | None = None,
 ) -> File:
-    """Convert a row of `listed` to a `File` as the person may see it.
+    """Convert a `listed` row to a `File`, with only the details that the person may see.
 
-    `shared` has the IDs of the entries to mark as shared. `is_top` says that the file itself is what was shared with
-    the person, so its folder stays hidden. Only a caller that reads the content passes `chunk_count` and `seal`, the
-    file's key. A digest that somebody else has only claimed goes to `claimed_digest` instead of `digest`.
+    `shared` contains the IDs of the entries to mark as shared. `is_top` is True if the file itself was shared with the
+    person, in which case its folder is hidden. Only callers that read the content pass `chunk_count` and `seal` (the
+    file's key). An unverified digest claimed by someone else goes in `claimed_digest` instead of `digest`.
     """
     digest = row.get("digest", "")
     if seal:
@@ -272,10 +275,10 @@ def folder_of(
     *,
     is_top: bool = False,
 ) -> Folder:
-    """Convert a row of `listed` to a `Folder` as the person may see it.
+    """Convert a `listed` row to a `Folder`, with only the details that the person may see.
 
-    `counts` is the result of `child_counts`, and `shared` has the IDs of the entries to mark as shared. `is_top` says
-    that the folder is the person's root or the shared folder itself, so its parent stays hidden.
+    `counts` is the result of `child_counts`, and `shared` contains the IDs of the entries to mark as shared. `is_top`
+    is True if the folder is the person's root or the shared folder itself, in which case its parent is hidden.
     """
     return Folder(
         folder_id=row["entry_id"],
@@ -308,17 +311,17 @@ def count_chunks(version_id: str) -> Any:
 
 
 def child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
-    """Count what lies directly in folders, by the folder's ID and the kind of entry."""
+    """Count the direct children of folders, keyed by folder ID and entry kind."""
     return {(parent_id, kind): count for parent_id, kind, count in _count_children(folder_ids)}
 
 
 def own_shared(entry: Reached) -> set[str]:
-    """Return what `_shared_ids` does for one entry, or nothing if the person does not own it."""
+    """Return the equivalent of `_shared_ids` for one entry, or an empty set if the person doesn't own it."""
     return {entry.entry_id} if entry.is_own and _shared(entry.entry_id, now()) else set()
 
 
 def _is_owner(row: Listed, person: Person | None) -> bool:
-    # The visitor of a link has the owner's ID, but no address.
+    # A link visitor has the owner's account ID, but no email address.
     return person is not None and person.email != "" and person.account_id == row["owner_id"]
 
 
@@ -332,7 +335,7 @@ def _parent(row: Listed, *, is_top: bool) -> str:
 
 
 def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of those entries that are shared now, with somebody or by a public link."""
+    """Return the IDs of the given entries that are currently shared, with someone or through a public link."""
     return set(_shared_of(now(), entry_ids))
 
 

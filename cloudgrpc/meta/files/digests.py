@@ -1,7 +1,7 @@
-"""Decide who may rely on the digest of a version.
+"""Decide who may rely on a version's digest.
 
-The gateway does not see the bytes of a direct upload, so it stores the digest that the sender claims. Such a digest
-counts only for that sender, until `actions.transfers.checksums` has read the content.
+The gateway doesn't see the bytes of a direct upload, so it stores the digest that the uploader claims. That digest is
+only trusted for the uploader until `actions.transfers.checksums` has read the content.
 """
 
 from __future__ import annotations
@@ -17,15 +17,18 @@ if TYPE_CHECKING:
 
 
 def sender_id(person: Person) -> str:
-    """Return the `Version.claimed_by` of a person's claim. An access key does not speak for its whole account."""
+    """Return the `Version.claimed_by` value for a digest that the person claims.
+
+    A claim made with an access key belongs to that key, not to its whole account.
+    """
     return key_id_of(person) or person.account_id
 
 
 def is_trusted(claimed_by: str, person: Person | None) -> bool:
-    """Return whether a digest with this `Version.claimed_by` may decide anything for the person."""
+    """Return whether the person may rely on a digest with this `Version.claimed_by` value."""
     if not claimed_by:
         return True
-    # The visitor of a link has the owner's ID, but no address.
+    # A link visitor has the owner's account ID, but no email address.
     return person is not None and person.email != "" and claimed_by in {person.account_id, key_id_of(person)}
 
 
@@ -37,9 +40,9 @@ def trusted_digest(version: Version, owners_key: str, person: Person | None) -> 
 
 
 def have_same_bytes(one: Version, other: Version, owners_key: str, person: Person | None) -> bool:
-    """Return whether two versions of the same owner are known to have equal contents."""
+    """Return whether two versions with the same owner are known to have identical content."""
     digest = trusted_digest(one, owners_key, person)
     if digest and digest == trusted_digest(other, owners_key, person):
         return True
-    # Each upload has a data key of its own, so only copies of one upload have the same key.
+    # Each upload has its own data key, so only copies of the same upload share a key.
     return one.wrapped_key == other.wrapped_key != "" and one.digest == other.digest

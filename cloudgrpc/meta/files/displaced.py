@@ -1,7 +1,7 @@
-"""Remember the entries that were restored before their folder, so that they follow when the folder is restored, too.
+"""Track entries that were restored before their folder, so that they can be moved back when the folder is restored too.
 
-Apps restore several items one by one and in any order. An item whose folder is still in the trash goes to the root
-folder meanwhile.
+Apps restore multiple items one at a time, in any order. An item whose folder is still in the trash goes to the root
+folder in the meantime.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from cloudgrpc.meta.models import first_rows
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-# After this time the owner has got used to the new place.
+# After this long, the owner is used to the new location, so the entry stays there.
 FOLLOWS_US = 3_600_000_000
 
 # One transaction may restore 25 folders, each with this many followers.
@@ -26,7 +26,7 @@ FOLLOWERS_PER_STEP = 20
 
 
 def remember(person: Person, entry_id: str, folder_id: str, name: str, trashed_at: int) -> None:
-    """Record the folder and the name that an entry should have got. Call this after it was restored."""
+    """Record the folder and name that an entry should have been restored to. Call this after the restore."""
     DisplacedEntry.delete().where(DisplacedEntry.entry == entry_id).execute()
     DisplacedEntry.create(
         entry=entry_id,

@@ -1,7 +1,7 @@
-"""Find the files of a drive that have equal contents, and move such a duplicate to the trash while another one stays.
+"""Find duplicate files in a drive, and move a duplicate to the trash while keeping another copy.
 
-Each digest is encrypted with its own key, so the database cannot group by it. As in fdupes, the files are first grouped
-by size, which an index answers. Only the digests of files that share their size are decrypted and compared.
+Each digest is encrypted with its own key, so the database can't group by digest. As in fdupes, files are first grouped
+by size, using an index. Digests are only decrypted and compared for files of the same size.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.deletion_effects import DeletableFile
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# One page compares at most this many versions, which bounds its time. Decrypting a digest takes about 0.05 ms.
+# The maximum number of versions compared per page, which bounds its time. Decrypting a digest takes about 0.05 ms.
 MAX_COMPARED = 500
 
-# Side files are counted only in folders with at most this many entries, because their names must be read.
+# Counting sidecar files means reading their names, so it's only done in folders with at most this many entries.
 MAX_NAMES_READ = 1000
 
 
 @dataclass(frozen=True)
 class _Candidate:
-    """The newest version of a live file, whose size another version has too."""
+    """The newest version of a live file that has the same size as another version."""
 
     entry_id: str
     size_bytes: int
@@ -49,10 +49,11 @@ class _Candidate:
 
 
 def page(person: Person, start: Position, limit: int) -> tuple[list[list[DeletableFile]], Position | None]:
-    """Return groups of the person's own files with equal contents, the largest contents first.
+    """Return groups of duplicates among the person's own files, largest files first.
 
-    The first file of a group is the one that is best kept. The page ends with the size at which it has `limit` files.
-    The second value is the `start` of the next page, or None at the end. A page may be empty although more follow.
+    The first file in each group is the best one to keep. Once the page has `limit` files, it ends after the current
+    size. The second value is the `start` of the next page, or None on the last page. A page may be empty even though
+    more pages follow.
     """
     prefer_indexes()
     is_compared, following = _next_versions(person.account_id, start)
@@ -72,12 +73,15 @@ def page(person: Person, start: Position, limit: int) -> tuple[list[list[Deletab
 
 
 def trash(person: Person, file_id: str, kept_file_id: str) -> None:
-    """Move a file to the trash, but only if another live file of the person has its content, and can be read.
+    """Move a file to the trash, but only if the person has another live, readable file with its content.
 
-    The kept file gets its date, marks and albums. A Live Photo is only deleted whole, and only for an equal pair.
+    The kept file inherits the deleted file's date, marks and albums. A Live Photo is only deleted as a whole, and only
+    if both its picture and its video have duplicates in the kept one.
 
-    The check and the deletion happen under the drive's lock. So if two tabs each delete the file that the other one
-    keeps, the second is refused. Raises: Missing (the file to delete), OwnerOnly, LastCopy, AlbumFull.
+    The check and the deletion happen under the drive's lock, so if two tabs each delete the file that the other keeps,
+    the second request is rejected.
+
+    Raises: Missing (the file to delete), OwnerOnly, LastCopy, AlbumFull.
     """
     tree.lock([person.account_id])
     file = tree.reach_file(person, file_id).check_own()
@@ -88,7 +92,7 @@ def trash(person: Person, file_id: str, kept_file_id: str) -> None:
     if not _can_replace(person, kept, file) or live_photos.paired_videos([file.entry_id]):
         raise LastCopy(name=file.name)
 
-    # All pairs are found first, because a changed date separates a picture from its video.
+    # Find all the pairs first, because changing a date separates a picture from its video.
     kept_videos = _videos_of(person, kept)
     replacements = [(file, kept)]
     for video in _videos_of(person, file):
@@ -112,13 +116,14 @@ def _pass_marks_on(person: Person, file: Reached, kept: Reached) -> None:
     captions.merge(person, file.entry_id, kept.entry_id)
     if favourites.among(person, [file.entry_id]):
         favourites.mark(person, kept.entry_id, is_favourite=True)
-    # Only the file's own mark passes. Otherwise tidying a hidden folder of old backups would hide all originals.
+    # Only transfer the file's own hidden mark. Otherwise, cleaning up a hidden folder of old backups would hide all the
+    # originals.
     if hiding.marked_among([file.entry_id]):
         hiding.mark(person, [kept.entry_id], is_hidden=True)
 
 
 def _can_replace(person: Person, kept: Reached, file: Reached) -> bool:
-    """Return whether `kept` is another file of the person with the content of `file`, and can be read now."""
+    """Return whether `kept` is a duplicate of `file` that the person owns and that is currently readable."""
     if kept.entry_id == file.entry_id or not kept.is_own:
         return False
     holders = Holders(person)
@@ -126,21 +131,22 @@ def _can_replace(person: Person, kept: Reached, file: Reached) -> bool:
     kept_version = versions[kept.version_id or ""]
     deleted_version = versions[file.version_id or ""]
 
-    # A digest is "" if it is only somebody else's claim, or if its key is damaged. It then proves nothing.
+    # The digest is "" if it's only someone else's claim, or if its key is damaged. An empty digest proves nothing.
     digest = holders.digest(kept_version)
     is_equal = digest != "" and digest == holders.digest(deleted_version)
     has_equal_size = kept_version.size_bytes == deleted_version.size_bytes
 
-    # An offline node may never return, so a file that depends on one replaces nothing.
+    # An offline node may never come back, so a file that depends on one can't serve as the kept copy.
     return is_equal and has_equal_size and not kept_version.is_unreachable
 
 
 def _next_versions(owner_id: str, start: Position) -> tuple[Any, Position | None]:
-    """Choose up to MAX_COMPARED versions whose sizes repeat. Return their condition, and where the rest begins.
+    """Select the next batch of up to `MAX_COMPARED` versions whose sizes occur more than once.
 
-    The condition is None if no size repeats any more, and the position is None if no versions remain.
+    Return a condition that matches them, and the position of the following batch. The condition is None if no repeated
+    sizes are left, and the position is None if no versions remain.
     """
-    # Each repeated size has two versions or more, so this many sizes are more than one page takes.
+    # Each repeated size has at least two versions, so this many sizes are more than enough to fill a page.
     repeated = _repeated_sizes(owner_id, start.size_bytes, limit=MAX_COMPARED // 2 + 1)
     if not repeated:
         return None, None
@@ -162,10 +168,11 @@ def _next_versions(owner_id: str, start: Position) -> tuple[Any, Position | None
 
 
 def _part_of_size(owner_id: str, start: Position, count: int) -> tuple[Any, Position]:
-    """Do as `_next_versions` for a size that `count` versions have, which are too many for one page.
+    """Select a batch like `_next_versions`, for a size whose `count` versions don't fit on one page.
 
-    Raw photos and the parts of an archive can all have one size. They are compared part by part, in the order of their
-    times of change, because a duplicate usually keeps that time. Two equal files in different parts are not found.
+    Raw photos, or the parts of an archive, can all have the same size. They are compared in batches ordered by
+    modification time, because a duplicate usually keeps that time. Duplicates that fall into different batches aren't
+    found.
     """
     versions = Version.alias()
     part = versions.select(versions.version_id)
@@ -180,7 +187,7 @@ def _part_of_size(owner_id: str, start: Position, count: int) -> tuple[Any, Posi
 
 
 def _candidates_by_size(person: Person, is_compared: Any) -> dict[int, list[_Candidate]]:
-    """Return the live files whose newest versions meet a condition, by their size. Symbolic links are left out."""
+    """Return the live files whose newest version matches a condition, grouped by size. Skip symbolic links."""
     columns = Entry.entry_id, Version.size_bytes, Version.digest, Version.wrapped_key, Version.claimed_by
     query = by_size.live_files(person, *columns).where(is_compared, Version.link_target == "")
     found = defaultdict(list)
@@ -190,7 +197,7 @@ def _candidates_by_size(person: Person, is_compared: Any) -> dict[int, list[_Can
 
 
 def _equal_among(candidates: list[_Candidate], owners_key: str, person: Person) -> list[list[str]]:
-    """Return the IDs of files of one size in groups of equal digests. A file without an equal one is left out."""
+    """Group the IDs of same-size files by digest, omitting files that have no duplicate."""
     if len(candidates) == 1:
         return []
     by_digest = defaultdict(list)
@@ -198,16 +205,19 @@ def _equal_among(candidates: list[_Candidate], owners_key: str, person: Person) 
         if digests.is_trusted(one.claimed_by, person):
             by_digest[sealing.listed_digest(owners_key, one.wrapped_key, one.digest)].append(one.entry_id)
 
-    # Files whose keys are damaged all have the digest "", but are not known to be equal.
+    # Files with damaged keys all have the digest "", but aren't known to be identical.
     return [file_ids for digest, file_ids in by_digest.items() if digest and len(file_ids) > 1]
 
 
 def _described(person: Person, groups: list[list[str]]) -> list[list[DeletableFile]]:
-    """Describe groups of equal files, with each Live Photo as one item. Two are equal only if their videos are too."""
+    """Describe groups of duplicates, treating each Live Photo as one item.
+
+    Two Live Photos are only duplicates if their videos are identical too.
+    """
     items = _items(person, [file_id for group in groups for file_id in group])
     holders = Holders(person)
     videos = holders.by_id([video.version_id for item in items.values() for video in item.motions])
-    # A video without a known digest equals no other.
+    # A video with an unknown digest never matches another video.
     video_digests = {version_id: holders.digest(video) or version_id for version_id, video in videos.items()}
     unshown_ids = set(hiding.in_hidden_folders(person.account_id, list(items)))
     captioned_ids = set(captions.among([file_id for file_id, item in items.items() if not item.is_shared]))
@@ -224,15 +234,19 @@ def _described(person: Person, groups: list[list[str]]) -> list[list[DeletableFi
 
 
 def _with_need(one: DeletableFile, kept: DeletableFile, starred_ids: set[str]) -> DeletableFile:
-    """Note whether members would miss a copy. Within one shared folder, the kept file serves them as well."""
+    """Return a duplicate with `is_needed_by_members` set if share members would miss it.
+
+    If the kept file is in the same shared folder, members can use that instead.
+    """
     is_starred = one.is_shared and one.file.file_id in starred_ids
     return replace(one, is_needed_by_members=is_starred or not one.shared_ids <= kept.shared_ids)
 
 
 def _items(person: Person, file_ids: list[str]) -> dict[str, DeletableFile]:
-    """Describe files by their IDs. The video of a Live Photo is no item of its own, but comes with its picture.
+    """Describe files, keyed by ID.
 
-    A side file is no item either, because it is of use only beside its own photo.
+    A Live Photo's video is attached to its picture rather than listed separately. Sidecar files are omitted too,
+    because they are only useful next to their own photo.
     """
     item_ids = sorted(set(file_ids).difference(live_photos.paired_videos(file_ids)))
     pairs = live_photos.motions(item_ids)
@@ -248,7 +262,7 @@ def _items(person: Person, file_ids: list[str]) -> dict[str, DeletableFile]:
 
 
 def _entry_counts(folder_ids: list[str]) -> Counter[str]:
-    """Count the entries of each folder. A folder with nothing but side files is empty to its owner."""
+    """Count the entries in each folder. To its owner, a folder that contains only sidecar files is empty."""
     counts = Counter[str]()
     for (folder_id, _), count in descriptions.child_counts(folder_ids).items():
         counts[folder_id] += count
@@ -263,13 +277,16 @@ def _starred_by_others(ids: Sequence[str], owner_id: str) -> Any:
 def _rank_to_keep(
     one: DeletableFile, unshown_ids: set[str], *, has_private_caption: bool
 ) -> tuple[bool | int | str, ...]:
-    """Return a key by which the copy that is best kept comes first. `unshown_ids` are the files in hidden folders."""
+    """Return a sort key that puts the best copy to keep first.
+
+    `unshown_ids` contains the IDs of the files in hidden folders.
+    """
     return (
         one.is_deletable_by_others,
-        # A private caption would pass to a shared copy, where the members can read it.
+        # Keeping a shared copy would transfer the private caption to it, where members could read it.
         one.is_shared and has_private_caption,
         not one.file.is_hidden,
-        # Keeping only the copy in a hidden folder, such as a messenger's, would take the photo out of the timeline.
+        # Keeping only the copy in a hidden folder, such as a messaging app's, would remove the photo from the timeline.
         one.file.file_id in unshown_ids,
         not one.is_in_use,
         not (one.is_in_album or one.file.is_favourite),
@@ -281,9 +298,9 @@ def _rank_to_keep(
 
 @prepared.rows(tuple[int, int])
 def _repeated_sizes(owner_id: str, max_bytes: int, limit: int) -> Any:
-    """Return the sizes that several versions of a drive have, each with their number, descending.
+    """Return each size shared by several of a drive's versions, with the version count, largest first.
 
-    Older versions and the trash count too, so that the query reads nothing but the index.
+    Previous versions and the trash are included, so that the query only needs to read the index.
     """
     count = fn.COUNT(Version.size_bytes)
     versions = by_size.descending(Version.select(Version.size_bytes, count), owner_id, max_bytes)

@@ -68,7 +68,7 @@ class RestoreEntry:
     entry: Entry
     folder: Reached
     name: str
-    # When the entry, or the folder above it, was deleted.
+    # When the entry, or the folder that contains it, was deleted.
     trashed_at: int
     # True if `folder` is only a fallback, because the entry can't return to its own.
     is_displaced: bool = False
@@ -90,8 +90,8 @@ class PurgeEntry:
 class DropEntries:
     """Permanently delete entries without an undo record, and without withdrawing them from links.
 
-    This is for the trash, which has both already, and for what no one chose to delete, such as an editor's lock file.
-    No entry may be inside another.
+    This is for entries in the trash, where both have already been done, and for entries that no one chose to delete,
+    such as an editor's lock file. No entry may be inside another.
     """
 
     owner_id: str
@@ -107,7 +107,7 @@ class VersionCause(Enum):
     OVERWRITE = auto()
     # The user has restored a previous version, which doesn't count towards a mass change.
     RESTORE = auto()
-    # The file was just created as a copy, so it has no former state.
+    # The file was just created as a copy, so it has no previous state.
     FIRST = auto()
 
 
@@ -126,7 +126,10 @@ class SetVersion:
 
 @dataclass(frozen=True)
 class RevertVersion:
-    """Go back to the previous version after a save with identical content. The save has recorded the former state."""
+    """Go back to the previous version after a save with identical content.
+
+    The save has already written the undo record.
+    """
 
     file_id: str
     version_id: str
@@ -159,7 +162,7 @@ class AbsorbFile:
 
 @dataclass(frozen=True)
 class TakePlace:
-    """Put a document that an editor has just renamed or deleted in the place of its successor.
+    """Move a document that an editor has just renamed or deleted into its successor's place.
 
     The successor is left without a folder, so the caller must absorb or drop it in the same transaction.
     """
@@ -183,7 +186,7 @@ class AttachCopy:
 
 @dataclass(frozen=True)
 class RepairName:
-    """Replace a name that is no longer valid, during an upgrade. A rewind must not bring it back."""
+    """Replace a name that is no longer valid, during an upgrade. A rewind must not bring the old name back."""
 
     entry_id: str
     name: str
@@ -228,10 +231,12 @@ Update = (
 
 
 def apply(updates: Sequence[Update], moment: int | None = None) -> dict[str, int]:
-    """Apply updates in order, with their side effects. Return the freed bytes of each permanently deleted entry, by ID.
+    """Apply updates in order, with their side effects.
 
-    The caller must have locked the drives. All updates happen at one `moment`, which defaults to now. So several
-    updates of one entry leave one former state, and a rewind never sees the state between them.
+    Return the bytes freed by each permanently deleted entry, keyed by ID.
+
+    The caller must have locked the drives. All updates share one timestamp, which defaults to now. Several updates to
+    one entry therefore leave a single undo record, and a rewind never sees the states in between.
     """
     batch = _Batch(moment)
     for update in updates:
@@ -249,7 +254,7 @@ class _Batch:
 
     @cached_property
     def moment(self) -> int:
-        """Read the clock only when it's needed, because that costs a statement on PostgreSQL."""
+        """Return the batch's timestamp. The clock is read lazily, because that costs a query on PostgreSQL."""
         return self.given_moment or now()
 
     def record_state(self, person: Person, entry_id: str, *, is_loss: bool = False) -> None:
@@ -305,7 +310,7 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
     entry = update.entry
     _record_audience_change(entry.entry_id, entry.parent_id, entry, update.folder)
     batch.record_state(update.person, entry.entry_id)
-    # A file keeps its modification time, which says when its content changed.
+    # A file keeps its modification time, which records when its content last changed.
     modified_at = batch.moment if entry.is_folder else entry.modified_at
     columns = name_columns(update.name)
     placement = _placement(update, entry.parent_id)
@@ -319,7 +324,7 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
 def _trash(update: TrashEntry, batch: _Batch) -> None:
     entry = update.entry
     withdrawals.note_deletion(entry)
-    # The former state ends exactly at `trashed_at`, so it names the place from which the entry was deleted.
+    # The undo record ends exactly at `trashed_at`, so it shows where the entry was deleted from.
     batch.record_loss(update.person, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
     prepared.update_row(
         Entry.entry_id,
@@ -402,7 +407,7 @@ def _make_live(entry_id: str, folder_id: str, name: str, placement: _Placement) 
 def _purge(update: PurgeEntry, batch: _Batch) -> None:
     if update.live_entry:
         withdrawals.note_deletion(update.live_entry)
-    # The former state lets a rewind list what it can't bring back.
+    # The undo record lets a rewind list what it can't bring back.
     batch.record_state(update.owner, update.entry_id)
     _drop(DropEntries(update.owner.account_id, [update.entry_id]), batch)
 
@@ -432,7 +437,7 @@ def _set_version(update: SetVersion, batch: _Batch) -> None:
 
 
 def _hiding_source_id(update: SetVersion) -> str:
-    """Return the ID of the file whose hidden mark comes with the content, or "" if there is none.
+    """Return the ID of the file whose hidden mark is inherited with the content, or "" if there is none.
 
     A mark that a member has set in their own drive must not hide the owner's photo.
     """
@@ -453,7 +458,8 @@ def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
     )
     _write_version(update.file_id, update.version_id, batch.moment, source_id="")
     media.review(update.version_id)
-    # Members can open previous versions. They must not keep one that was written elsewhere, or revealed by mistake.
+    # Members can open previous versions. They must not keep access to a version that was written elsewhere or revealed
+    # by mistake.
     if update.may_be_unseen or shared_versions.has_entered_since(update.file_id, update.rewind_began_at):
         shared_versions.hide_older(update.file_id)
 
@@ -488,7 +494,7 @@ def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
 
 
 def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:
-    """Mark the root folder and the top entries of the trash as purged, which deletes everything below them."""
+    """Mark the root folder and the top-level trash entries as purged, which deletes everything in them."""
     is_trashed = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
     tops = (Entry.entry_id == root_id) | first_rows(Entry, is_trashed)
     _purging(moment).where(tops).execute()

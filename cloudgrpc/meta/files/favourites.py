@@ -1,4 +1,4 @@
-"""Mark files and folders as a person's favourites, and read the marks."""
+"""Add, remove and list a person's favourite files and folders."""
 
 from __future__ import annotations
 
@@ -38,25 +38,25 @@ def _after(account_id: str, after: str, limit: int) -> Any:
 
 
 def mark(person: Person, entry_id: str, *, is_favourite: bool) -> None:
-    """Set or remove the person's mark. The permission to read is enough. Raises: Missing."""
+    """Add an entry to the person's favourites, or remove it. View permission is enough. Raises: Missing."""
     tree.lock([person.account_id, tree.reach(person, entry_id).owner_id])
-    # The entry is looked up again, because it may have been deleted before the lock was taken.
+    # Look up the entry again, because it may have been deleted before the lock was acquired.
     entry = tree.reach(person, entry_id)
     (_add if is_favourite else _remove)(person.account_id, entry.entry_id)
 
 
 def among(person: Person | None, entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of those entries that the person has marked."""
-    # The visitor of a link has the owner's ID, but no address, and must not see the owner's marks.
+    """Return the IDs of the given entries that are among the person's favourites."""
+    # A link visitor has the owner's account ID but no email address, and must not see the owner's favourites.
     if person is None or not person.email:
         return set()
     return set(_among(person.account_id, entry_ids))
 
 
 def reachable(person: Person, after: str, limit: int) -> tuple[list[Reached], str]:
-    """Return those of the next `limit` favourites that the person reaches now, in the order of their IDs.
+    """Read the next `limit` favourites in ID order, and return those that the person can currently access.
 
-    The second value is the `after` of the next call, or "" at the end.
+    The second value is the `after` for the next call, or "" on the last page.
     """
     ids = _after(person.account_id, after, limit=limit + 1)
     found = []

@@ -1,4 +1,4 @@
-"""Look up files and folders with their details, by their IDs or by their paths."""
+"""Look up files and folders and their details, by ID or by path."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LocatedEntry:
-    """A file or folder, with its path and permission for the person."""
+    """A file or folder, with its path as the person sees it and their permission for it."""
 
     entry: File | Folder
     reached: Reached
 
 
 def find_file(person: Person, file_id: str, version: int = 0) -> File:
-    """Return a file outside the trash, with the version of this number. 0 means the newest version.
+    """Return the given version of a file that isn't in the trash. Version 0 means the newest.
 
     Raises: Missing, VersionUnknown.
     """
@@ -39,7 +39,7 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
     if not found:
         raise VersionUnknown(version=version, name=reached.name)
     is_older = version != 0 and found[0]["version_id"] != reached.version_id
-    # A member of a share must not learn that there are versions from before the file was shared.
+    # A share member must not find out that there are versions from before the file was shared.
     if is_older and version < shared_versions.first_number(person, reached):
         raise VersionUnknown(version=version, name=reached.name)
     descriptions.mark_favourites(found, person)
@@ -47,15 +47,15 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
 
 
 def readable(file: Reached, person: Person) -> File:
-    """Return a file as `find_file` does, but without whether it is shared."""
+    """Return a file like `find_file`, but without its sharing status."""
     return descriptions.unsealed(_newest(file.entry_id)[0], person, is_top=file.is_top)
 
 
 def in_reached_folders(person: Person, file_ids: Sequence[str]) -> dict[str, File]:
-    """Return those files whose folders the person reaches, by their IDs, as `readable` does.
+    """Return the files whose folders the person can access, keyed by ID, in the same form as `readable`.
 
-    The files of a batch mostly share a few folders, so the access is checked once for each folder. A file whose key is
-    unusable is left out too. `find_file` finds what is left out, or says why it cannot.
+    The files in a batch usually share a few folders, so access is checked once per folder. Files with an unusable key
+    are also omitted. For an omitted file, `find_file` either finds it or reports why it can't.
     """
     rows = _newest_of([tree.without_nul(file_id) for file_id in file_ids])
     parent_ids = {row["parent"] for row in rows if row["parent"]}
@@ -69,7 +69,7 @@ def in_reached_folders(person: Person, file_ids: Sequence[str]) -> dict[str, Fil
 
 
 def describe(entry: Reached, person: Person | None = None) -> File | Folder:
-    """Return an entry as a list does, but without counts and whether it is shared."""
+    """Return an entry as it appears in a listing, but without child counts or sharing status."""
     row = _newest(entry.entry_id)[0]
     is_top = entry.is_top
     if entry.is_folder:
@@ -90,10 +90,10 @@ def find_with_trash(person: Person, file_id: str) -> File:
 def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
     """Return the entry at a path. The path starts at `folder_id`, which may be a file if `names` is empty.
 
-    With `loosely`, a missing name also matches one that differs only in the kind of spaces or in direction marks, which
-    a person who types it cannot see.
+    With `loosely`, a name that isn't found also matches one that differs only in its kinds of spaces or in text
+    direction marks, which someone typing the name can't see.
 
-    Raises: Missing, with the path up to the first name that was not found. InvalidField if several entries fit.
+    Raises: Missing, with the path up to the first name that wasn't found. InvalidField if several entries match.
     """
     reached = tree.reach(person, folder_id, "Folder")
     entry_id = reached.entry_id
@@ -118,7 +118,7 @@ def locate(reached: Reached, person: Person) -> LocatedEntry:
     descriptions.mark_favourites([row], person)
     if reached.is_folder:
         if reached.path == "/":
-            # The folder of an access key looks like any root folder, which has no name.
+            # An access key's folder is presented like any other root folder, so it has no name.
             row["name"] = ""
         counts = descriptions.child_counts([reached.entry_id])
         return LocatedEntry(descriptions.folder_of(row, counts, shared, person, is_top=reached.is_top), reached)
@@ -154,12 +154,13 @@ def _reaches(person: Person, folder_id: str) -> bool:
 
 
 def _lookalike(folder_id: str, name: str) -> tree.Child | None:
-    """Return the folder's entry whose name differs only in the kind of spaces or in direction marks, or None.
+    """Return the child whose name differs only in its kinds of spaces or in direction marks, or None.
 
-    Raises: InvalidField if several entries fit.
+    Raises: InvalidField if several entries match.
     """
     key = paths.loose_key(name)
-    # The database leaves out most names of a large folder: those without the same letters in the same order.
+    # Let the database filter out most names in a large folder: those that don't have the same letters in the same
+    # order.
     pattern = "".join(f"%{letter}" for letter in key if letter.isalnum()) + "%"
     query = Entry.select(*tree.CHILD_COLUMNS).where((Entry.parent == folder_id) & Entry.name_key.ilike(pattern))
     similar = records(tree.Child, query)

@@ -142,7 +142,7 @@ def needs_steps(request: FolderCopy) -> bool:
 
 
 def list_originals(source: Reached) -> Listing:
-    """Return everything below a folder, parents before their children. Raises: CopyTooLarge."""
+    """Return everything inside a folder, parents before their children. Raises: CopyTooLarge."""
     if tree.contain_more_than([source.entry_id], MAX_ENTRIES):
         raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
     prefer_indexes()
@@ -185,8 +185,8 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
         quota.release(owner_id, -result.size_bytes)
     else:
         quota.charge(person, owner_id, request.name, result.size_bytes)
-    # Each copy also deletes rows of permanently deleted entries, or a loop that copies and deletes would outrun upkeep.
-    # The number is doubled, because the sweep handles a folder twice.
+    # Each copy also cleans up rows of permanently deleted entries. Otherwise, a loop that copies and deletes would
+    # outrun maintenance. The number is doubled because the sweep processes each folder twice.
     purging.sweep_for_copy(owner_id, 2 * (len(originals) + 1))
     add_copies(twins, owner_id, person.email, now(), is_foreign=request.is_foreign)
     return result

@@ -1,4 +1,4 @@
-"""List the contents of a folder in pages. Each page begins after the last key of the one before (keyset pagination)."""
+"""List a folder's contents in pages. Each page starts after the last key of the previous page (keyset pagination)."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
     _PageQuery = prepared.Query[[str, str, str, str, int], list[Listed]]
 
-# A list shows all folders first, and then all files.
+# A listing shows all folders first, then all files.
 KINDS = ("folder", "file")
 
-# This sorts behind every other character, so `prefix + LAST_CHARACTER` is the end of all names with that prefix.
+# Sorts after every other character, so `prefix + LAST_CHARACTER` is an upper bound for names with that prefix.
 LAST_CHARACTER = "\U0010ffff"
 
 
@@ -34,13 +34,13 @@ class Page:
     folders: list[Folder]
     files: list[File]
 
-    # The kind, the sort key and the ID of the last entry, after which the next page begins. None if no page follows.
+    # The cursor for the next page: the kind, sort key and ID of the last entry. None on the last page.
     last: tuple[str, str, str] | None
 
-    # How often entries of the folder were renamed, see `core.files.paged_lists`. 0 if the list has only one page.
+    # The number of renames in this folder (see `core.files.paged_lists`). 0 if the listing has only one page.
     rename_count: int = 0
 
-    # How many side files were left out of this page.
+    # The number of sidecar files omitted from this page.
     side_file_count: int = 0
 
 
@@ -57,12 +57,14 @@ def page(
     is_natural: bool = False,
     with_side_files: bool = True,
 ) -> Page:
-    """Return up to `limit` entries of a folder whose names begin with `prefix`. Folders come first, sorted by name.
+    """Return up to `limit` entries in a folder whose names start with `prefix`: folders first, then by name.
 
-    With `with_trash`, the folder's owner also gets the entries that were moved from it to the trash. `after` is
-    `Page.last` of the previous page, or None for the first page. Decrypting the digests takes most of the time.
-    With `is_natural`, names are sorted as people sort them, and not by code points. That order allows no `prefix`.
-    Side files count against `limit` even if they are left out, so a page may then be empty although more follow.
+    With `with_trash`, the folder's owner also gets the entries that were moved from the folder to the trash. `after` is
+    the previous page's `Page.last`, or None for the first page. Most of the time is spent decrypting digests.
+
+    With `is_natural`, names are sorted in natural order rather than by code point. This can't be combined with
+    `prefix`. Sidecar files count towards `limit` even when they are omitted, so a page may be empty even though more
+    pages follow.
 
     Raises: Missing.
     """
@@ -78,11 +80,11 @@ def page(
         start = (prefix_key, "")
         if after and after[0] == kind:
             start = max(start, after[1:])
-        # One row more than the page holds shows whether another page follows.
+        # Fetch one extra row to find out whether there is another page.
         wanted_count = limit + 1 - len(found)
 
-        # Each kind has one query for the live entries and one for the trash. An index then returns the rows of each in
-        # order, so that few are read.
+        # For each kind, query live entries and the trash separately. An index can then return each query's rows in
+        # order, so few rows are read.
         rows_of_kind: list[Listed] = []
         for in_trash in (False, True) if lists_trash else (False,):
             query = _of_kind(kind, in_trash, bool(prefix), with_digests, is_natural)
@@ -113,7 +115,7 @@ def rename_count(folder_id: str) -> Any:
 
 @functools.cache
 def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
-    """Return a query for a folder's entries of one kind in the order of their names, after `key` and `entry_id`."""
+    """Return a query for a folder's entries of one kind, sorted by name, after `key` and `entry_id`."""
 
     @prepared.rows(Listed)
     def build(folder_id: str, key: str, entry_id: str, end: str, limit: int) -> Any:
@@ -122,7 +124,7 @@ def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_na
         query = descriptions.listed(with_digests=with_digests).where(
             Entry.kind == kind,
             is_trashed if in_trash else Entry.parent == folder_id,
-            # This stands apart from the next condition, so that the database can use an index.
+            # Kept separate from the next condition so that the database can use an index.
             order >= key,
             (order > key) | (Entry.entry_id > entry_id),
         )

@@ -1,4 +1,6 @@
-"""Keep an undo log of each drive: what an entry was like before each change. A rewind reads it as a `Timeline`."""
+"""Keep an undo log for each drive, with the state of every entry before each change. A rewind reads it as a
+`Timeline`.
+"""
 
 from __future__ import annotations
 
@@ -19,12 +21,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person
 
-# The extra day lets a rewind to the earliest possible moment finish.
+# The extra day gives a rewind to the earliest restore point time to finish.
 KEPT_US = (REWIND_DAYS + 1) * DAY_US
 
 
 def note(person: Person, entry_id: str, moment: int, *, is_loss: bool) -> None:
-    """Record an entry's state until `moment`, before `entry_updates` changes it.
+    """Record the state that an entry had until the given time, before `entry_updates` changes it.
 
     `is_loss` is True if the entry is about to be moved to the trash or overwritten.
     """
@@ -32,7 +34,7 @@ def note(person: Person, entry_id: str, moment: int, *, is_loss: bool) -> None:
 
 
 def mark_as_rewind(account_id: str, since_at: int) -> None:
-    """Record that a rewind has made all changes of a locked drive since a moment."""
+    """Mark all changes to a locked drive since `since_at` as made by a rewind."""
     _mark_as_rewind(account_id, since_at)
 
 
@@ -41,9 +43,9 @@ def timeline(account_id: str, root_id: str, start_at: int) -> Timeline:
 
 
 def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
-    """Return the condition that an `Entry` was created or changed at a moment or later.
+    """Return a condition that is true if an `Entry` was created or changed at or after the given time.
 
-    Without `counts_rewinds`, the changes that a rewind has made are ignored.
+    If `counts_rewinds` is False, changes made by a rewind are ignored.
     """
     changes = FormerState.select(FormerState.entry_id).where(
         FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
@@ -54,14 +56,15 @@ def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
 
 
 def changed_among(entry_ids: Sequence[str], since_at: int) -> set[str]:
-    """Return those of the entries that anything but a rewind has changed since a moment."""
+    """Return the IDs of the given entries that have changed since `since_at`, ignoring rewinds."""
     return set(_changed_among(entry_ids, since_at))
 
 
 def way_at(entry_id: str, moment: int) -> set[str]:
-    """Return the IDs of an entry and of the folders that were above it at a moment.
+    """Return the IDs of an entry and of its ancestors at the given time.
 
-    The parent at that moment is in the entry's first state that ended since, or else it is the present parent.
+    The parent at that time comes from the entry's first state that has ended since then. If there is no such state, the
+    current parent is used.
     """
     way: set[str] = set()
     next_id: str | None = entry_id
@@ -72,18 +75,18 @@ def way_at(entry_id: str, moment: int) -> set[str]:
 
 
 def sweep(limit: int) -> int:
-    """Delete up to `limit` states to which no rewind can return. Return their number."""
+    """Delete up to `limit` states that are too old for any rewind. Return the number deleted."""
     return _sweep(confirmed_now() - KEPT_US, limit)
 
 
 @prepared.change
 def _note(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
-    """Copy an entry's present place and version into the undo log, as its state until `moment`.
+    """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
 
-    `key_id` is the device that makes the change. `is_loss` says that the change deletes or replaces content, which the
-    detection of mass changes counts.
+    `key_id` identifies the device making the change. `is_loss` is True if the change deletes or replaces content, which
+    counts towards mass change detection.
     """
-    # Nothing is lost with an empty file. A folder has no version, and may hold anything.
+    # Nothing is lost if the file is empty. A folder has no version but could contain anything, so it always counts.
     has_content = fn.COALESCE(Version.size_bytes, 1) > 0
     values = {
         FormerState.entry_id: Entry.entry_id,
@@ -102,7 +105,7 @@ def _note(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(Entry.entry_id == entry_id)
     )
-    # Of two changes in one microsecond, the state before the first is the one to return to.
+    # If two changes happen in the same microsecond, keep the state from before the first one.
     return FormerState.insert_from(query, list(values)).on_conflict_ignore()
 
 
@@ -114,9 +117,9 @@ def _mark_as_rewind(account_id: str, moment: int) -> Any:
 
 @prepared.rows(Former)
 def _former(account_id: str, moment: int) -> Any:
-    """Return the states of a drive's entries that ended at a moment or later, the oldest first.
+    """Return the states of a drive's entries that ended at or after the given time, oldest first.
 
-    A state whose version no longer exists has DELETED_VERSION, so that a rewind can name what it cannot bring back.
+    A state whose version no longer exists gets DELETED_VERSION, so that a rewind can list what it can't bring back.
     """
     # A permanently deleted version belongs to a purged entry until its row is removed.
     is_its_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
@@ -141,7 +144,7 @@ def _former(account_id: str, moment: int) -> Any:
 
 @prepared.rows(State)
 def _present(account_id: str, moment: int) -> Any:
-    """Return the present state of all folders of a drive, and of the files created or changed since a moment."""
+    """Return the current state of all a drive's folders, and of files created or changed since a given time."""
     size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
     return (
         Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes, Entry.created_at)

@@ -1,8 +1,10 @@
-"""Protect what a drive was like at a moment to which its owner may soon rewind it, as a legal hold protects records.
+"""Preserve a drive's state at a point in time that its owner may soon rewind to, much as a legal hold preserves
+records.
 
-During a hold, neither the version limit nor a full drive deletes what was replaced or trashed since that moment. A hold
-has one of two causes. A device may be in the middle of a mass change: see `DeletingKey.held_at`. Or the drive was just
-rewound, and its owner may undo that or choose another moment: see `RewindHold`.
+During a hold, neither the version limit nor a full drive deletes anything that was replaced or trashed since that time.
+A hold starts for one of two reasons. Either a device may be in the middle of a mass change (see `DeletingKey.held_at`),
+or the drive was just rewound and its owner may want to undo that or choose a different restore point (see
+`RewindHold`).
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 
 @prepared.rows(int)
 def held_moments(owner_id: str) -> Any:
-    """Return the moments of all holds of a drive."""
+    """Return the points in time that a drive's holds protect."""
     of_devices = DeletingKey.select(DeletingKey.held_at).where(DeletingKey.account == owner_id, DeletingKey.held_at > 0)
     of_rewinds = RewindHold.select(RewindHold.held_at).where(RewindHold.account == owner_id)
     return of_devices.union_all(of_rewinds)
@@ -35,21 +37,21 @@ def add_for_rewind(owner_id: str, held_at: int, until_at: int) -> Any:
 
 
 def end(owner_id: str) -> None:
-    """End all holds of a drive."""
+    """Release all holds on a drive."""
     DeletingKey.update(held_at=None).where(DeletingKey.account == owner_id).execute()
     RewindHold.delete().where(RewindHold.account == owner_id).execute()
 
 
 def end_expired() -> None:
-    """End the holds of rewinds whose time is over. `mass_changes` ends those of devices."""
+    """Release expired rewind holds. Device holds are released by `mass_changes`."""
     _end_expired(confirmed_now())
 
 
 def covers_version() -> Any:
-    """Return the condition that the `Version` of an `Entry` was replaced during a hold, or would be.
+    """Return a condition that is true if the `Version` of an `Entry` is protected by a hold.
 
-    It holds for every version that was still the newest at the hold's moment, or was added later. A rewind may need
-    those, so they are not deleted to free storage.
+    This covers every version that was still the newest at the hold's point in time, or was added later. A rewind may
+    need these versions, so they aren't deleted to free storage.
     """
 
     def was_not_replaced_before(held_at: Any) -> Any:
@@ -63,12 +65,12 @@ def covers_version() -> Any:
 
 
 def covers_trash() -> Any:
-    """Return the condition that an `Entry` was deleted during a hold."""
+    """Return a condition that is true if an `Entry` was deleted during a hold."""
     return _has_hold(lambda held_at: held_at <= Entry.trashed_at)
 
 
 def _has_hold(condition_for: Callable[[Any], Any]) -> Any:
-    """Return the condition that the drive of an `Entry` has a hold whose moment meets a condition."""
+    """Return a condition that is true if the drive of an `Entry` has a hold that matches `condition_for`."""
     of_devices = DeletingKey.select(SQL("1")).where(
         DeletingKey.account == Entry.account, DeletingKey.held_at > 0, condition_for(DeletingKey.held_at)
     )

@@ -1,4 +1,4 @@
-"""Remove control characters from names that an earlier release has stored."""
+"""Remove control characters from names stored by an earlier release."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cloudgrpc.meta.files.names import PAGE
 
 
 def replace_controls() -> None:
-    """Rename the entries whose names an earlier release allowed, but `check_name` refuses."""
+    """Rename entries whose names were allowed by an earlier release but are now rejected by `check_name`."""
     after = ""
     while found := _names(after):
         for entry_id, parent_id, name, trashed_path in found:

@@ -20,12 +20,12 @@ _Row = tuple[str, int, int, int]
 
 
 def within(entry_ids: Sequence[str]) -> Items:
-    """Count entries with everything in them. None may be inside another."""
+    """Count the given entries and everything in them. No entry may be inside another."""
     return sum((one for _, one in _counted(_within(entry_ids))), NO_ITEMS)
 
 
 def of_drives(account_ids: Sequence[str]) -> dict[str, Items]:
-    """Count what each drive holds, with its trash and without its root folder. Removed accounts are left out."""
+    """Count the items in each drive, including its trash but not its root folder. Omit removed accounts."""
     return {account_id: one + -NEW_FOLDER for account_id, one in _counted(_of_drives(account_ids))}
 
 
@@ -37,9 +37,10 @@ def _counted(found: list[_Row]) -> list[tuple[str, Items]]:
 
 
 def _counts(tops: Any) -> Any:
-    """Return a query that counts, by owner, the entries that match the condition `tops` and everything below them.
+    """Return a query that counts, by owner, the entries matching `tops` and everything inside them.
 
-    Its columns are the owner's ID, the entries, the versions that count in the quota, and the bytes of properties.
+    The columns are the owner's ID, the number of entries, the number of versions that count towards the quota, and the
+    size of the properties in bytes.
     """
 
     def total(value: Any) -> Any:

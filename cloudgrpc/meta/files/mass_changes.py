@@ -1,10 +1,11 @@
-"""Detect that a device has deleted or overwritten a large part of a drive, protect what was there, and tell the owner.
+"""Detect when a device deletes or overwrites a large part of a drive, protect the old data, and notify the owner.
 
-A sync program whose folder was emptied or unplugged deletes everything, one request after another and without asking.
-It also uploads whatever ransomware has made of the files. A device is an access key or a signed-in shell.
+A sync program whose folder was emptied or unplugged deletes everything, one request at a time, without asking. It will
+also upload files that ransomware has damaged. A device is an access key or a signed-in shell.
 
-Detection has two steps. Each loss runs a cheap test, and a burst of losses starts a hold at once (see `holds`). When
-the device pauses (debouncing), a job counts its changes, and either reports them or ends the hold.
+Detection has two steps. Each loss (a deletion or overwrite) triggers a cheap check, and a burst of losses starts a hold
+immediately (see `holds`). Once the device pauses (debouncing), a job counts its changes, and either reports them or
+releases the hold.
 """
 
 from __future__ import annotations
@@ -29,37 +30,38 @@ from cloudgrpc.meta.jobs import queue
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-# Changes are counted after such a pause, so that the mail has their full number.
+# How long a device must pause before its changes are counted, so that the email reports the full number.
 QUIET_US = 30_000_000
 
-# A device that never pauses is counted after this time.
+# The longest wait before counting the changes of a device that never pauses.
 PATIENCE_US = 600_000_000
 
-# Earlier changes by the device count, too, if they are this close.
+# The device's earlier changes are counted too, if they fall within this window.
 WINDOW_US = 3_600_000_000
 
-# Fewer entries than the first number are never reported, and the second number always is. In between, it takes a
-# quarter of the drive's entries or bytes.
+# A change to fewer than `MIN_ENTRIES` entries is never reported, and a change to `ALWAYS_ENTRIES` or more always is. In
+# between, the threshold is a quarter of the drive's entries or bytes.
 MIN_ENTRIES = 10
 ALWAYS_ENTRIES = 1000
 LARGE_PART = 1 / 4
 
-# This many losses within this time start a hold. Fewer are ordinary work, for which a full drive makes room.
+# `HELD_ENTRIES` losses within `BURST_US` start a hold. Fewer count as normal use, for which a full drive frees up
+# storage.
 HELD_ENTRIES = 3
 BURST_US = 120_000_000
 
-# A reported change is protected for this long, unless the owner answers.
+# How long a reported change is protected, unless the owner responds.
 HOLD_US = 7 * DAY_US
 
 
 @dataclass(frozen=True)
 class MassChange:
-    """What is left of a device's changes since a moment."""
+    """A device's changes since a point in time that haven't been undone."""
 
     key_id: str
     device: str
     since_at: int
-    # The entries that are in the trash, and their bytes.
+    # The number and total size of the entries in the trash.
     entry_count: int
     size_bytes: int
     overwritten_count: int
@@ -69,9 +71,9 @@ class MassChange:
 class _Tally:
     change: MassChange
     overwritten_bytes: int
-    # The overwritten files that have kept no earlier version.
+    # The number of overwritten files that have no previous version left.
     unrecoverable_count: int
-    # The files that a full drive has refused to overwrite. They would follow as soon as the hold ends.
+    # The number of overwrites rejected because the drive is full. They would go ahead as soon as the hold is released.
     refused_count: int
 
     @property
@@ -80,9 +82,9 @@ class _Tally:
 
 
 def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
-    """Schedule a count of what the person's device has deleted or overwritten, and start a hold after a burst.
+    """Schedule a count of the deletions and overwrites by the person's device, and start a hold on a burst.
 
-    The caller must have locked the drive, and noted the entry's former state.
+    The caller must have locked the drive and recorded the entry's previous state.
     """
     key_id = tree.device_id_of(person)
     if not key_id or tree.keeps_no_past(person, owner_id):
@@ -97,17 +99,17 @@ def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
         return
     since_at = max(counts_from_at, moment - WINDOW_US)
     burst_at = max(since_at, moment - BURST_US)
-    # A deleted folder may hold any number of files, so it counts as a burst on its own. The hold reaches back to the
+    # A deleted folder may contain any number of files, so it counts as a burst by itself. The hold extends back to the
     # device's first change in the window.
     if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == HELD_ENTRIES:
         _hold(owner_id, key_id, _first_at(owner_id, key_id, since_at) or None)
 
 
 def note_refusal(person: Person, folder_id: str, name: str) -> None:
-    """Count an upload that lacked storage, if it would have overwritten a file during its device's hold.
+    """Count an upload rejected for lack of storage, if it would overwrite a file during its device's hold.
 
-    A hold keeps a full drive from deleting old versions, so it refuses such uploads. They still count towards the mass
-    change, because they would follow as soon as the hold ends.
+    A hold stops a full drive from deleting previous versions, so such uploads are rejected. They still count towards
+    the mass change, because they would go ahead as soon as the hold is released.
     """
     key_id = tree.device_id_of(person)
     try:
@@ -126,21 +128,24 @@ def job_subject(account_id: str, key_id: str) -> str:
 
 
 def check_subject(subject: str) -> None:
-    """Do the job with this subject."""
+    """Run `check` for the drive and device named in a job's subject."""
     account_id, _, key_id = subject.partition(" ")
     check(account_id, key_id)
 
 
 def check(account_id: str, key_id: str) -> None:
-    """Count a device's recent changes, and report them if they are many. A device causes one mail a day at most."""
+    """Count a device's recent changes, and report them if there are many.
+
+    Each device triggers at most one email a day.
+    """
     tree.lock([account_id])
     row = DeletingKey.get_or_none(_is(account_id, key_id))
     if row is None:
-        # A backup has the job, but not the row.
+        # A backup includes the job, but not the row.
         queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
         return
-    # `since_at` is the first change of which the owner was told, and `began_at` the first that is not counted yet. Each
-    # is None if there is no such change.
+    # `since_at` is the time of the first change reported to the owner, and `began_at` is the time of the first change
+    # not yet counted. Each is None if there is no such change.
     was_reported_today = row.since_at is not None and row.since_at >= now() - DAY_US
     if row.began_at is not None and not was_reported_today:
         _report_if_large(row, since_at=max(row.counts_from_at, row.began_at - WINDOW_US))
@@ -151,7 +156,7 @@ def check(account_id: str, key_id: str) -> None:
 
 
 def recount(account_id: str, rewound_to: int | None = None) -> None:
-    """End the reports of which nearly everything is back, or before which the whole drive was rewound."""
+    """Close each report whose changes have nearly all been undone, or were undone by a whole-drive rewind."""
     for report in _all_reports(account_id):
         if rewound_to is not None and rewound_to <= report.since_at:
             _close(account_id, report.key_id, now())
@@ -160,13 +165,16 @@ def recount(account_id: str, rewound_to: int | None = None) -> None:
 
 
 def dismiss(person: Person, key_id: str) -> None:
-    """End a report because the change was intended. The device may go on for a while."""
+    """Close a report because the change was intentional. The device's changes are then ignored for a while."""
     tree.lock([person.account_id])
     _close(person.account_id, tree.without_nul(key_id), now() + WINDOW_US)
 
 
 def reported(person: Person) -> list[MassChange]:
-    """Return the open reports. One of deletions ends when none of them is in the trash. A key gets none."""
+    """Return the person's open mass change reports. Access keys always get an empty list.
+
+    A report about deletions is no longer open once none of the deleted entries is in the trash.
+    """
     return [] if person.key else _open_reports(person.account_id)
 
 
@@ -180,7 +188,7 @@ def _device_name(person: Person, owner_id: str) -> str:
 
 
 def _report_if_large(row: DeletingKey, since_at: int) -> None:
-    """Tell the owner of a device's changes since a moment, if they are many. The caller saves the row."""
+    """Notify the owner of a device's changes since `since_at`, if there are many. The caller saves the row."""
     tally = _tally(row, since_at)
     account = Account.get_by_id(row.account_id)
     if not _is_large(tally, account):
@@ -194,8 +202,12 @@ def _report_if_large(row: DeletingKey, since_at: int) -> None:
 def _is_large(tally: _Tally, account: Account) -> bool:
     """Return whether a device's changes are worth reporting to the owner.
 
-    From MIN_ENTRIES on, they are if they reach ALWAYS_ENTRIES, if that minimum of files has lost its earlier content,
-    if the full drive has refused further overwrites, or if they affect LARGE_PART of the drive's entries or bytes.
+    There must be at least `MIN_ENTRIES` changes, and one of the following must be true:
+
+    - There are at least `ALWAYS_ENTRIES` changes.
+    - At least `MIN_ENTRIES` files have lost their previous content.
+    - Further overwrites were rejected because the drive is full.
+    - The changes affect `LARGE_PART` of the drive's entries or bytes.
     """
     if tally.total_count < MIN_ENTRIES or not account.root_id:
         return False
@@ -207,10 +219,10 @@ def _is_large(tally: _Tally, account: Account) -> bool:
 
 
 def _update_report(row: DeletingKey, since_at: int) -> None:
-    """Save what is left of a reported change until the next day's check, or end the report if that is little.
+    """Save what remains of a reported change until the next day's check, or close the report if little does.
 
-    What is left are the entries that are still in the trash or still overwritten. `since_at` is the time of the first
-    reported change. The hold ends HOLD_US after it, although the report stays open.
+    What remains are the entries that are still in the trash or still overwritten. `since_at` is the time of the first
+    reported change. The hold expires `HOLD_US` after that, but the report stays open.
     """
     tally = _tally(row, since_at)
     if tally.total_count < MIN_ENTRIES:
@@ -229,9 +241,10 @@ def _update_report(row: DeletingKey, since_at: int) -> None:
 
 
 def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
-    """End a device's report and its hold, and let its changes before `counts_from_at` no longer count.
+    """Close a device's report, release its hold, and stop counting its changes before `counts_from_at`.
 
-    A count looks back by WINDOW_US, so the row must remember that moment for as long. A later check deletes it.
+    Each count looks back by `WINDOW_US`, so the row must keep that timestamp for the same length of time. A later check
+    deletes the row.
     """
     needed_until_at = counts_from_at + WINDOW_US
     if needed_until_at <= now():
@@ -260,10 +273,10 @@ def _notice(change: MassChange) -> Notice:
 
 
 def _tally(row: DeletingKey, since_at: int) -> _Tally:
-    """Count what is left of a device's changes since a moment.
+    """Count a device's changes since `since_at` that haven't been undone.
 
-    Those are the entries that it deleted and that are still in the trash, the files that are still overwritten, and the
-    overwrites that a full drive has refused.
+    These are the entries it deleted that are still in the trash, the files that are still overwritten, and the
+    overwrites that were rejected because the drive is full.
     """
     trashed = tree.below(_is_trashed_by(row.account_id, row.key_id, since_at))
     query = tree.entries_of(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
@@ -271,7 +284,8 @@ def _tally(row: DeletingKey, since_at: int) -> _Tally:
     ((trashed_count, trashed_bytes),) = rows(query)
     ((overwritten_count, unrecoverable_count, overwritten_bytes),) = _overwritten(row.account_id, row.key_id, since_at)
 
-    # A full drive refuses ordinary uploads, too. Refusals count only for a device that has begun to overwrite.
+    # A full drive rejects ordinary uploads too, so rejections only count for a device that has started overwriting
+    # files.
     refused_count = 0
     if overwritten_count >= HELD_ENTRIES:
         refused_count = max(row.refused_count, _missing_overwrites(row.account_id, row.key_id, since_at))
@@ -288,7 +302,7 @@ def _tally(row: DeletingKey, since_at: int) -> _Tally:
 
 
 def _missing_overwrites(account_id: str, key_id: str, since_at: int) -> int:
-    """Count the files that a sync app is missing for lack of storage, and that have the name of an existing file."""
+    """Count the files that a sync app couldn't upload for lack of storage and whose names already exist."""
     names = MissingFile.select(MissingFile.name).where(
         MissingFile.key == key_id,
         MissingFile.account == account_id,
@@ -341,10 +355,10 @@ def _open_reports(account_id: str) -> Any:
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])
 def _overwritten(account_id: str, key_id: str, since_at: int) -> Any:
-    """Return how many files are still overwritten, how many of them have kept no replaced version, and their bytes."""
+    """Return the number of files still overwritten, how many have no replaced version left, and their bytes."""
     is_kept = (Version.version_id == FormerState.version_id) & (Version.entry == Entry.entry_id)
 
-    # A file is no longer overwritten once any of the replaced versions is its newest again.
+    # A file no longer counts as overwritten once any of its replaced versions is the newest again.
     is_replaced = Case(None, [(FormerState.version_id != Entry.version_id, 1)], 0)
     files = (
         FormerState.select(fn.MAX(Version.size_bytes).alias("size_bytes"))

@@ -1,4 +1,4 @@
-"""Give the versions that an earlier release stored without a MIME type the type of their name."""
+"""Set a MIME type, based on the file name, for versions that an earlier release stored without one."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ BATCH_ROWS = 500
 
 
 def fill() -> None:
-    """Set the type of each version that has UNKNOWN_TYPE from its file's name, in batches."""
+    """Replace each version's UNKNOWN_TYPE with the MIME type for its file name, in batches."""
     untyped = (
         Version.select(Version.version_id, Entry.name)
         .join(Entry, on=(Entry.entry_id == Version.entry))

@@ -1,11 +1,11 @@
-"""Define the tables of folders, files and their versions.
+"""Tables for folders, files and file versions.
 
-A drive is a tree of entries, in which each entry names its parent (an adjacency list). A file has immutable versions.
-A version is a list of extents, each of which refers to one chunk. Copies of a file refer to the same chunks.
+A drive is a tree of entries, stored as an adjacency list: each entry points to its parent. A file has immutable
+versions. A version is a list of extents, each of which references one chunk. Copies of a file share the same chunks.
 
     Entry ─< Version ─< Extent >─ Chunk
 
-These are the first tables to read. The others record favourites, the steps of a save, and what a rewind needs.
+Start with these tables. The others store favourites, the steps of an editor's save, and the data needed for a rewind.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ from cloudgrpc.meta.replication.models import Chunk
 class Entry(Table):
     """A folder or a file. An entry is live if its chain of parents ends at its account's root folder.
 
-    Moving an entry to the trash clears its parent and sets trashed_at. Its contents stay below it, unchanged. Permanent
-    deletion clears the parent and sets purged_at. The storage can then be used again at once, and the rows are deleted
-    later in small steps.
+    Moving an entry to the trash clears its parent and sets `trashed_at`; its descendants are left unchanged. Permanent
+    deletion clears the parent and sets `purged_at`. The storage becomes available again immediately, and the rows are
+    deleted later in small batches.
     """
 
     parent_id: str | None
@@ -39,39 +39,38 @@ class Entry(Table):
     entry_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
 
-    # The folder that holds the entry. It is null for a root folder, and for an entry that was itself moved to the trash
-    # or permanently deleted.
+    # The parent folder. Null for a root folder, and for an entry that was itself trashed or permanently deleted.
     parent = ForeignKeyField("self", null=True, on_delete="RESTRICT")
     kind = TextField(constraints=[Check("kind IN ('folder', 'file')")])
 
     # The name as the client sent it.
     name = TextField()
 
-    # The name as `core.files.paths.name_key` normalizes it. It is unique among the live entries of a folder.
+    # The name, normalised by `core.files.paths.name_key`. Unique among a folder's live entries.
     name_key = TextField()
 
-    # The name as `text.collation.sort_key` prepares it for sorting and searching. It is "" only for an empty name.
+    # The name, converted by `text.collation.sort_key` for sorting and searching. Empty only if the name is empty.
     sort_key = TextField(default="")
 
-    # The newest version of a file. It is null for a folder.
+    # The file's newest version. Null for a folder.
     version_id = TextField(null=True)
     created_at = BigIntegerField()
     modified_at = BigIntegerField()
 
-    # When the entry was moved to the trash. Only the deleted entry itself has this set, not its contents.
+    # When the entry was moved to the trash. Set only on the deleted entry itself, not on its descendants.
     trashed_at = BigIntegerField(null=True)
 
-    # The folder from which the entry was deleted, which may no longer exist, and that folder's path at the time.
+    # The folder the entry was deleted from (which may no longer exist), and that folder's path at the time.
     trashed_from_id = TextField(null=True)
     trashed_path = TextField(default="")
 
-    # The device that last moved it to the trash, see `tree.device_id_of`.
+    # The device that last moved the entry to the trash. See `tree.device_id_of`.
     trashed_by = TextField(default="")
 
-    # The account that last moved it to the trash. It is "" if that was the owner.
+    # The account that last moved the entry to the trash, or "" for the owner.
     deleted_by = TextField(default="")
 
-    # When the entry was permanently deleted. Its contents do not have this set.
+    # When the entry was permanently deleted. Not set on its descendants.
     purged_at = BigIntegerField(null=True)
 
     # These two mean the same as in Version. Only folders use them, because a file has them in each version.
@@ -83,29 +82,29 @@ class Entry(Table):
     # file. See `files.provenance`.
     is_foreign = BooleanField(default=False)
 
-    # When the entry was last moved into a shared folder. `sharing.shared_versions` hides older versions by this.
+    # When the entry was last moved into a shared folder. `sharing.shared_versions` uses this to hide previous versions.
     entered_at = BigIntegerField(default=0)
 
-    # Whether the owner has hidden the entry from the timeline. Null leaves it to the defaults of `photos.hidden`.
+    # Whether the owner has hidden the entry from the timeline. If null, the defaults in `photos.hidden` apply.
     is_hidden = BooleanField(null=True)
 
-    # Triggers write the four columns below, see `files.stamps`.
+    # The next four columns are maintained by triggers. See `files.stamps`.
 
-    # A number for the apps that cannot use text as an ID. It is above 1, and is never reused.
+    # A numeric ID for apps that can't use string IDs. Always greater than 1, and never reused.
     entry_number = BigIntegerField(null=True, unique=True)
 
-    # This rises with each change of the entry, of its shares, or of anything below it.
+    # A counter that increases whenever the entry, its shares or any of its descendants change.
     stamp = BigIntegerField(default=0)
 
-    # The size of the newest versions of all files below a folder. It is 0 for a file.
+    # The total size of the newest versions of all files under a folder. 0 for a file.
     total_bytes = BigIntegerField(default=0)
 
-    # How often the entries directly in a folder were renamed. `core.files.paged_lists` explains why that matters.
+    # The number of times a folder's direct children have been renamed. See `core.files.paged_lists` for why it matters.
     rename_count = BigIntegerField(default=0)
 
     class Meta:
-        # These are for listing folders. The unique index of live names is in the migration, because it is a partial
-        # index, which peewee cannot define here.
+        # Indexes for listing folders. The unique index on live names is a partial index, which peewee can't define
+        # here, so it's in the migration.
         indexes = (
             (("parent", "kind", "name_key", "entry_id"), False),
             (("parent", "kind", "sort_key", "entry_id"), False),
@@ -113,7 +112,7 @@ class Entry(Table):
 
 
 class EntryChange(Table):
-    """A trigger's note that an entry has changed. The commit applies it to the folders above, and deletes it."""
+    """A change to an entry, logged by a trigger. On commit, it's applied to the ancestor folders and deleted."""
 
     change_id = AutoField()
     entry_id = TextField(null=True)
@@ -121,91 +120,92 @@ class EntryChange(Table):
 
 
 class Version(Table):
-    """A version of a file. Its content never changes. `Entry.version_id` is the newest version of each file."""
+    """An immutable version of a file's content. `Entry.version_id` points to each file's newest version."""
 
     entry_id: str
     version_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
 
-    # The account of the entry, which never changes. It is repeated here so that an index has each drive's versions by
-    # size, see `files.by_size`.
+    # The entry's account, which never changes. It's denormalised here so that each drive's versions can be indexed by
+    # size. See `files.by_size`.
     owner_id = TextField(default="")
 
-    # The versions of a file are numbered 1, 2, 3 and so on.
+    # The sequence number within the file: 1, 2, 3 and so on.
     number = IntegerField()
     size_bytes = BigIntegerField()
 
-    # The digest of the content, as "blake3:<hex>". It is encrypted if `wrapped_key` is set.
+    # The content digest, as "blake3:<hex>". Encrypted if `wrapped_key` is set.
     digest = TextField()
     mime_type = TextField()
     created_at = BigIntegerField()
 
-    # The author, see `files.authors`. It is "" for a visitor of a link, and in versions of earlier releases.
+    # The author (see `files.authors`). Empty for a link visitor, and for versions created by earlier releases.
     made_by = TextField(default="")
 
-    # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. It is "" if the
-    # version is not encrypted.
+    # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. Empty if the version
+    # isn't encrypted.
     wrapped_key = TextField(default="")
 
-    # When the file was last changed, by the client's clock. It is null if the client sent no time.
+    # The file's modification time according to the client's clock, or null if the client didn't send one.
     modified_ns = BigIntegerField(null=True)
 
-    # When the file was created on the device of a sync app.
+    # When the file was created on the sync app's device.
     creation_s = BigIntegerField(null=True)
 
-    # The permission bits, at most 0o777. They are null if the client sent none.
+    # The permission bits (at most 0o777), or null if the client didn't send any.
     mode = IntegerField(null=True)
 
-    # The target of a symbolic link, which is also its content. It is "" for other files.
+    # The target of a symbolic link, which is also its content. Empty for other files.
     link_target = TextField(default="")
 
-    # Somebody other than the owner chose `mode` or `link_target`, so clients must not trust them.
+    # Whether someone other than the owner set `mode` or `link_target`. If so, clients must not trust them.
     is_foreign = BooleanField(default=False)
 
-    # The account or access key that reported the digest of a direct upload. It is "" once the gateway has computed the
+    # The account or access key that reported the digest of a direct upload. Cleared once the gateway has computed the
     # digest itself.
     claimed_by = TextField(default="")
 
-    # The checksums for WebDAV, as "SHA1:<hex> MD5:<hex>", encrypted as the digest is. They are "" until computed.
+    # The WebDAV checksums, as "SHA1:<hex> MD5:<hex>", encrypted like the digest. Empty until they've been computed.
     checksums = TextField(default="")
 
-    # The version is kept beyond the limit on versions, see `core.files.retention`. Such a version does not count in the
-    # account's `used_bytes`, and is never the newest.
+    # Whether the version is kept beyond the version limit (see `core.files.retention`). An extra version doesn't count
+    # towards the account's `used_bytes`, and is never the newest version.
     is_extra = BooleanField(default=False)
 
     class Meta:
-        # The migration adds a partial index of the videos by size.
+        # The migration also adds a partial index on videos by size.
         indexes = ((("entry", "number"), True), (("owner_id", "size_bytes", "modified_ns"), False))
 
 
 class Extent(Table):
-    """The position of a chunk in a version. A chunk is needed while it has an extent. There are no reference counts."""
+    """A chunk's position in a version. A chunk is in use while any extent references it; there are no reference
+    counts.
+    """
 
     version = ForeignKeyField(Version, on_delete="CASCADE")
 
-    # The content has the positions 0, 1, 2 and so on, without gaps. Previews have negative positions, see
-    # `core.photos.media`.
+    # Content uses consecutive positions starting at 0. Previews use negative positions; see `core.photos.media`.
     position = IntegerField()
     chunk = ForeignKeyField(Chunk, on_delete="RESTRICT")
 
-    # The number of bytes in the chunk, before compression and encryption.
+    # The chunk's size in bytes, before compression and encryption.
     length = IntegerField()
 
     class Meta:
         primary_key = CompositeKey("version", "position")
 
 
-# This selects the extents of the file's own bytes. Unlike a preview, they cannot be made again.
+# Matches the extents that store the file's content. Unlike previews, these can't be regenerated.
 IS_CONTENT = Extent.position >= 0
 
 
 class Favourite(Table):
-    """A person's mark on a file or folder, which only they see.
+    """A file or folder that a user has marked as a favourite. Only that user sees the mark.
 
-    The row stays while the person cannot reach the entry, but is not listed then.
+    If the user loses access to the entry, the row is kept but isn't listed.
     """
 
-    # The account that set the mark. It need not own the entry.
+    # The account that added the favourite, which isn't necessarily the entry's owner.
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
 
@@ -214,16 +214,16 @@ class Favourite(Table):
 
 
 class VacatedName(Table):
-    """A name from which an access key has deleted or moved a file, perhaps as one step of an editor's save.
+    """A name that an access key freed by deleting or moving a file, possibly as one step of an editor's save.
 
-    `files.saves` reads these rows. A key's expired rows are deleted when it next deletes or moves a file.
+    These rows are used by `files.saves`. A key's expired rows are deleted the next time it deletes or moves a file.
     """
 
     entry_id: str
     folder_id = TextField()
     name_key = TextField()
 
-    # The file that had the name.
+    # The file that used to have the name.
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
     key_id = TextField()
     vacated_at = BigIntegerField()
@@ -231,7 +231,7 @@ class VacatedName(Table):
     # The file that the access key put at this name while the old file still existed under another name.
     successor_id = TextField(default="")
 
-    # The access key deleted the file because its upload to that file had failed.
+    # Whether the access key deleted the file because its upload to that file had failed.
     is_retry = BooleanField(default=False)
 
     class Meta:
@@ -245,30 +245,30 @@ class ScratchFile(Table):
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
     key_id = TextField()
 
-    # The file's first version, if nobody wrote that version and it only reserves the name.
+    # The file's first version, if that version only reserves the name and has no written content.
     placeholder_id = TextField(default="")
 
 
 class FormerState(Table):
-    """What an entry was like until a change. These rows are the undo log from which a folder is rewound.
+    """An entry's state before a change. These rows form the undo log that is used to rewind a folder.
 
-    A row outlives its entry and its version, so that a rewind can name the files that it cannot bring back.
+    A row outlives its entry and version, so that a rewind can list the files it can't restore.
     """
 
     entry_id = TextField()
     ended_at = BigIntegerField(index=True)
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
 
-    # These four are the entry's columns as they were until `ended_at`.
+    # The next four columns store the entry's values up to `ended_at`.
     parent_id = TextField(null=True)
     name = TextField()
     version_id = TextField(null=True)
     created_at = BigIntegerField()
 
-    # The device that made the change, see `tree.device_id_of`.
+    # The device that made the change. See `tree.device_id_of`.
     key_id = TextField(default="")
 
-    # The change deleted or replaced content.
+    # Whether the change deleted or replaced content.
     is_loss = BooleanField(default=False)
     is_by_rewind = BooleanField(default=False)
 
@@ -278,24 +278,24 @@ class FormerState(Table):
 
 
 class Rewind(Table):
-    """The last rewind of a drive. It is unfinished while it has a job in the queue."""
+    """A drive's most recent rewind. It's unfinished as long as it has a job in the queue."""
 
     account_id: str
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
     folder_id = TextField()
 
-    # The rewind undoes the changes of this moment and later.
+    # The restore point. The rewind undoes all changes made at or after this time.
     target_at = BigIntegerField()
     began_at = BigIntegerField()
 
-    # The next three are as in `Request` and `Options` of `core.files.rewinding`.
+    # For the next three columns, see `Request` and `Options` in `core.files.rewinding`.
     is_undo = BooleanField(default=False)
     reveals = BooleanField(default=False)
     trashes_photos = BooleanField(default=False)
 
 
 class RewindHold(Table):
-    """A moment that a drive keeps reachable for a while after a rewind, see `files.holds`."""
+    """A restore point that stays available for a while after a rewind. See `files.holds`."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     held_at = BigIntegerField()
@@ -306,15 +306,15 @@ class RewindHold(Table):
 
 
 class DisplacedEntry(Table):
-    """An entry that was restored to another place, because its folder was in the trash. See `files.displaced`."""
+    """An entry that was restored to a different folder because its own was in the trash. See `files.displaced`."""
 
     entry_id: str
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
 
-    # The account that restored it.
+    # The account that restored the entry.
     actor_id = TextField(index=True)
 
-    # The folder and the name that it had, and when it was deleted there.
+    # The entry's original folder and name, and when it was deleted from there.
     folder_id = TextField()
     name = TextField()
     trashed_at = BigIntegerField()
@@ -322,11 +322,13 @@ class DisplacedEntry(Table):
 
 
 class DriveTotal(Table):
-    """A sum over a drive with its trash, for display only. `files.totals` explains who keeps it. Its kinds are:
+    """A running total for a drive, including its trash. Used for display only.
 
-    - entry: The files or the folders, with the root folder. The name is "file" or "folder".
-    - type: The versions that count in the quota. The name is their MIME type.
-    - month: The versions that are pictures or videos. The name is when they were taken, such as "2024-03".
+    See `files.totals` for how the totals are maintained. The kinds are:
+
+    - entry: Files or folders, including the root folder. The name is "file" or "folder".
+    - type: Versions that count towards the quota. The name is their MIME type.
+    - month: Versions that are pictures or videos. The name is the month they were taken, such as "2024-03".
     """
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
@@ -334,7 +336,7 @@ class DriveTotal(Table):
     name = TextField()
     item_count = BigIntegerField()
 
-    # Only the kind "type" has a size. It is 0 for the other kinds.
+    # Used only by the "type" kind. 0 for the other kinds.
     size_bytes = BigIntegerField()
 
     class Meta:

@@ -1,4 +1,4 @@
-"""Fill the columns of an entry that follow from its name."""
+"""Compute the entry columns that are derived from its name."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ class NameColumns(TypedDict):
 
 
 def name_columns(name: str) -> NameColumns:
-    """Return the values that each writer of a name must store."""
+    """Return the column values that must be stored whenever a name is written."""
     return {"name": name, "name_key": name_key(name), "sort_key": sort_key(name)}
 
 
 def add_sort_keys() -> None:
-    """Give their sort keys to the entries that an earlier release has stored."""
+    """Backfill the sort keys of entries that were stored by an earlier release."""
     after = ""
     while found := _without_key(after):
         given = ", ".join([f"({DATABASE.param}, {DATABASE.param})"] * len(found))

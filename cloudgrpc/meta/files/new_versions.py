@@ -1,7 +1,7 @@
-"""Write the rows of new versions, for uploads and for copies.
+"""Insert the rows for new versions, both uploaded and copied.
 
-The columns come from the model, so that no path can leave one out. A copy is made inside the database, by INSERT …
-SELECT: only new IDs and keys are sent, and the copy shares the chunks of its original.
+The column list comes from the model, so no code path can miss a column. Copies are made inside the database with INSERT
+... SELECT: only the new IDs and keys are sent, and the copy shares the original's chunks.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from cloudgrpc.meta.photos.models import Media, StoredCaption
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-# How many copies one statement inserts.
+# The number of copies inserted per statement.
 TWINS_AT_ONCE = 100
 
 
 @dataclass(frozen=True)
 class Twin:
-    """The copy of a version, of an entry, or of both. The fields `like_…` belong to the original."""
+    """A copy to make of a version, an entry or both. The `like_*` fields identify the original."""
 
     entry_id: str
-    # A folder has no version, so both of these are None for it.
+    # Both version IDs are None for a folder.
     like_version_id: str | None
     version_id: str | None
-    # The content's data key, wrapped with the key of the copy's owner.
+    # The content's data key, wrapped with the new owner's key.
     wrapped_key: str
-    # Both of these are None if the entry exists already, and only gets a version.
+    # Both IDs are None when adding a version to an existing entry.
     like_id: str | None = None
     parent_id: str | None = None
     # These three replace the original's present name.
@@ -69,7 +69,7 @@ def add_uploaded(
     checksums: str,
     is_extra: bool,
 ) -> Any:
-    """Insert a version. This fails if the model has a column that is no parameter."""
+    """Insert a version. Fails if the model has a column with no matching parameter."""
     values = locals()
     return Version.insert({field: values[field.column_name] for field in fields_of(Version)})
 
@@ -77,17 +77,18 @@ def add_uploaded(
 def add_copies(
     twins: Sequence[Twin], owner_id: str, made_by: str, moment: int, *, number: int = 1, is_foreign: bool
 ) -> None:
-    """Insert copies with their versions, extents, media and captions. Parents must come before their children.
+    """Insert copies along with their versions, extents, media and captions.
 
-    Each `Twin` names an original and the IDs of its copy. `made_by` is the author's address, and `number` the number of
-    the new versions. `is_foreign` marks modes and link targets that the new owner did not choose.
+    Each `Twin` identifies an original and gives the IDs for its copy. Parents must come before their children.
+    `made_by` is the author's email address, and `number` is the version number for the new versions. `is_foreign` marks
+    modes and link targets that the new owner didn't set.
     """
-    # A prepared statement has a fixed number of parameters, so there are only two sizes of batches.
+    # A prepared statement has a fixed number of parameters, so only two batch sizes are used.
     batch_size = 1 if len(twins) == 1 else TWINS_AT_ONCE
     for batch in chunked(twins, batch_size):
         ids = [getattr(twin, column) for twin in batch for column in _COLUMNS]
 
-        # A short batch is filled with rows of NULL, which match no original.
+        # Pad a short batch with rows of NULLs, which don't match any original.
         ids += [None] * (batch_size * len(_COLUMNS) - len(ids))
         for statement in _STATEMENTS:
             statement(owner_id, made_by, moment, number, is_foreign, *ids)
@@ -95,7 +96,7 @@ def add_copies(
 
 
 def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:
-    """Return the statement that copies those rows of one table whose column `key` names an original."""
+    """Build the statement that copies the rows of one table whose `key` column refers to an original."""
     table = key.model
 
     @prepared.change
@@ -117,7 +118,7 @@ def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str 
 
 
 def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
-    """Return the values of an entry's copy by column. The other columns get their defaults."""
+    """Return the column values for a copied entry. Columns that aren't listed get their defaults."""
     kept = [Entry.kind, Entry.modified_ns, Entry.mode, Entry.is_hidden]
     return _unchanged(kept) | {
         Entry.entry_id: twin.c.entry_id,
@@ -136,7 +137,7 @@ def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) ->
 def _version_values(
     twin: Any, owner_id: str, made_by: str, moment: int, number: int, *, is_foreign: bool
 ) -> dict[Any, Any]:
-    """Return the values of a version's copy by column."""
+    """Return the column values for a copied version."""
     return _unchanged(fields_of(Version)) | {
         Version.version_id: twin.c.version_id,
         Version.entry: twin.c.entry_id,
@@ -151,11 +152,11 @@ def _version_values(
 
 
 def _unchanged(columns: Sequence[Any]) -> dict[Any, Any]:
-    """Return values that give each of these columns what the original has in it."""
+    """Map each column to itself, so that the copy keeps the original's value."""
     return {column: column for column in columns}
 
 
-# Foreign keys decide this order.
+# The order is dictated by foreign keys.
 _STATEMENTS = [
     _copy_statement(key)
     for key in (Entry.entry_id, Version.version_id, Extent.version, Media.version, StoredCaption.entry)

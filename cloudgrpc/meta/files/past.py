@@ -1,4 +1,4 @@
-"""Find what a drive keeps of its past and counts in its quota: the trash, and the older versions of live files."""
+"""Measure and list a drive's history, which counts towards its quota: the trash and previous versions of live files."""
 
 from __future__ import annotations
 
@@ -21,13 +21,14 @@ from cloudgrpc.meta.files.models import Entry, Version
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# `holds` adds up at most this many items before it measures the whole past.
+# The maximum number of items that `holds` adds up before it falls back to measuring the whole history.
 FIRST_ITEMS = 1000
 
-# The first read takes this many older versions. Each further read takes eight times as many.
+# The number of previous versions fetched by the first query. Each later query fetches eight times as many.
 FIRST_VERSIONS = 64
 
-# Each new version sets modified_at. The second condition makes SQLite choose the index that has only such entries.
+# Every new version updates `modified_at`. The second condition makes SQLite use the partial index that covers only
+# these entries.
 WAS_REPLACED = (Entry.modified_at != Entry.created_at) & (Entry.version_id > "")
 
 
@@ -35,7 +36,7 @@ WAS_REPLACED = (Entry.modified_at != Entry.created_at) & (Entry.version_id > "")
 class Past:
     trash_bytes: int
     version_bytes: int
-    # During a hold this trash is not deleted to free storage, but its owner can delete it.
+    # Trash that a hold protects from being deleted automatically to free storage. The owner can still delete it.
     held_trash_bytes: int
 
     @property
@@ -45,12 +46,12 @@ class Past:
 
 @dataclass(frozen=True, order=True)
 class Item:
-    """An entry of the trash, or an older version of a file."""
+    """An entry in the trash, or a previous version of a file."""
 
-    # The item was deleted or replaced at this time.
+    # When the item was deleted or replaced.
     ended_at: int
     entry_id: str
-    # This is "" for an entry of the trash.
+    # Empty for an entry in the trash.
     version_id: str
     size_bytes: int
 
@@ -61,29 +62,29 @@ class _Memo:
 
 
 def may_make_way() -> Any:
-    """Return the condition for the versions that may be deleted automatically, to free storage."""
+    """Return the SQL condition for versions that may be deleted automatically to free storage."""
     return ~Version.is_extra & ~covers_version()
 
 
 @prepared.rows(tuple[str, int, bool])
 def of_file(file_id: str) -> Any:
-    """Return the versions that may make way, the oldest first: ID, size, and whether it is the file's newest."""
+    """Return (ID, size, is newest) for each version that may be deleted to free storage, oldest first."""
     query = Version.select(Version.version_id, Version.size_bytes, Version.version_id == Entry.version_id)
     query = query.join(Entry, on=(Entry.entry_id == Version.entry))
     return query.where(Version.entry == file_id, may_make_way()).order_by(Version.number)
 
 
 def replaceable(file_id: str | None) -> tuple[int, int]:
-    """Return the bytes that may make way for a file's next version: of its newest version, and of all."""
+    """Return the bytes that could be freed for a file's next version: (newest version, all versions)."""
     found = of_file(file_id) if file_id else []
     return sum(size for _, size, is_newest in found if is_newest), sum(size for _, size, _ in found)
 
 
 def measure(owner_id: str) -> Past:
-    """Add up the drive's past.
+    """Add up the size of the drive's trash and previous versions.
 
-    This reads the whole trash, and the files that were ever replaced. A sync program on a full drive is refused for
-    each of its files, inside the writer's transaction, so the result is remembered until the drive changes.
+    This reads the whole trash and every file that has ever been replaced. When a drive is full, each of a sync app's
+    uploads is rejected inside the write transaction, so the result is cached until the drive changes.
     """
     memo = _memo(owner_id)
     if memo.past is None:
@@ -106,16 +107,16 @@ def oldest(owner_id: str, needed_bytes: int, limit: int) -> list[Item]:
         item = next(items, None)
         if not item:
             break
-        # An empty item is returned, too. Otherwise every later call would read it again.
+        # Include empty items too, or every later call would read them again.
         found.append(item)
         needed_bytes -= item.size_bytes
     return found
 
 
 def holds(owner_id: str, needed_bytes: int) -> bool:
-    """Return whether deleting the trash and the older versions could free at least this much.
+    """Return whether deleting the trash and previous versions could free at least `needed_bytes`.
 
-    The first items usually suffice, which avoids `measure`. The name has nothing to do with the module `holds`.
+    The first few items are usually enough, which avoids a call to `measure`.
     """
     if _memo(owner_id).past is None:
         first = islice(chain(_trash(owner_id), _versions(owner_id)), FIRST_ITEMS)
@@ -125,7 +126,7 @@ def holds(owner_id: str, needed_bytes: int) -> bool:
 
 
 def _memo(owner_id: str) -> _Memo:
-    """Return the cache for `measure`. It is a new one after any event in the drive, or a change of its holds."""
+    """Return the cache for `measure`. Any event in the drive, or a change to its holds, invalidates it."""
     state = _state(owner_id)
     return _memo_of_state(owner_id, *state, *held_moments(owner_id)) if state else _Memo()
 
@@ -140,10 +141,10 @@ def _is_free_trash(owner_id: str) -> Any:
 
 
 def _trash(owner_id: str) -> Iterator[Item]:
-    """Yield the entries of the trash that no hold protects, the oldest first, each with its size."""
+    """Yield the trash entries that aren't protected by a hold, with their sizes, oldest first."""
     query = Entry.select(Entry.trashed_at, Entry.entry_id).order_by(Entry.trashed_at, Entry.entry_id)
     query = query.where(_is_free_trash(owner_id))
-    # The pages begin small, because each entry may be a large folder that must be added up.
+    # Start with small pages, because any entry could be a large folder whose size has to be added up.
     rest = query
     count = 1
     while page := rows(rest.limit(count)):
@@ -154,9 +155,10 @@ def _trash(owner_id: str) -> Iterator[Item]:
 
 
 def _versions(owner_id: str) -> Iterator[Item]:
-    """Yield the older versions of live files that may be deleted to free storage, in the order of their replacement.
+    """Yield previous versions of live files that may be deleted to free storage, earliest replaced first.
 
-    Most callers need only the first few, so the reads begin small. Versions in the trash count with their entry.
+    Most callers only need the first few, so the pages start small. Versions of trashed files are counted as part of
+    their trash entry.
     """
     root_id = Account.get_by_id(owner_id).root_id
     start = 0
@@ -186,7 +188,7 @@ def _version_bytes_below(deleted_at: Any, owner_id: str) -> Any:
 
 @prepared.rows(tuple[int, str, str, int])
 def _oldest_versions(owner_id: str, limit: int) -> Any:
-    """Return the older versions that may be deleted to free storage, as `Item`, by the time of their replacement."""
+    """Return `Item` rows for previous versions that may be deleted to free storage, earliest replaced first."""
     later = Version.alias()
     is_later = (later.entry == Version.entry) & (later.number > Version.number)
     replaced_at = later.select(later.created_at).where(is_later).order_by(later.number).limit(1)
@@ -199,7 +201,8 @@ def _oldest_versions(owner_id: str, limit: int) -> Any:
     )
 
 
-# Every change of a drive records an event. Its time is needed too, because SQLite gives an ID again after a rollback.
+# Every change to a drive records an event. The event's timestamp is needed too, because SQLite reuses IDs after a
+# rollback.
 @prepared.row(tuple[int, int, int])
 def _state(owner_id: str) -> Any:
     query = Event.select(Event.event_id, Event.at, Account.used_bytes)

@@ -1,7 +1,7 @@
-"""Delete the rows of permanently deleted entries in small steps, and start the grace period of their chunks.
+"""Delete the rows of permanently deleted entries in small batches, and start their chunks' grace period.
 
-No drive is locked, because clients cannot reach permanently deleted entries. Only another sweep may change their rows
-at the same time.
+Drives aren't locked, because clients can't access permanently deleted entries. Only another sweep can change these rows
+concurrently.
 """
 
 from __future__ import annotations
@@ -25,25 +25,27 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.prepared import Row
 
-    # These are the version's ID, the position, the chunk's ID and the owner's ID.
+    # (version ID, position, chunk ID, owner ID)
     _Extent = tuple[str, int, str, str]
 
-# One step handles at most this many rows.
+# The maximum number of rows processed in one step.
 MAX_ROWS = 1000
 
 
 def sweep(limit: int, owner_id: str = "") -> int:
-    """Delete about `limit` rows from each table. Return the number of handled rows, which is 0 when nothing is left.
+    """Delete about `limit` rows from each table. Return the number processed, or 0 if nothing is left.
 
     Extents are deleted before their version, versions before their file, and a folder's contents before the folder.
-    `owner_id` confines this to one drive.
+    Pass `owner_id` to sweep only one drive.
     """
-    # The tops are the permanently deleted entries themselves. Their query locks them, so that sweeps take turns.
+    # Start from the entries that were themselves permanently deleted. The query locks them, which serialises concurrent
+    # sweeps.
     tops = _tops(limit, owner_id)
     top_folder_ids = _ids_of_kind("folder", tops)
     children = _first(_held, top_folder_ids, limit)
 
-    # A subfolder becomes a top of its own, which a later sweep empties. So no step has to walk a whole tree.
+    # Detach each subfolder so that a later sweep empties it as a separate root. That way, no step has to walk a whole
+    # tree.
     subfolder_ids = _ids_of_kind("folder", children)
     entry_updates.apply([DetachFolders(subfolder_ids)])
     handled = len(subfolder_ids)
@@ -57,7 +59,10 @@ def _ids_of_kind(wanted_kind: str, entries: Sequence[tuple[str, str]]) -> list[s
 
 
 def sweep_for_copy(owner_id: str, rows: int) -> None:
-    """Delete about as many rows of a drive as a copy adds. Upkeep is slower than a loop that copies and deletes."""
+    """Delete about as many of a drive's rows as a copy adds.
+
+    Maintenance alone couldn't keep up with a loop that copies and deletes.
+    """
     while rows > 0:
         handled = sweep(min(rows, MAX_ROWS), owner_id)
         if not handled:
@@ -66,16 +71,16 @@ def sweep_for_copy(owner_id: str, rows: int) -> None:
 
 
 def release_previews(version_id: str, is_chosen: Any = ~IS_CONTENT) -> None:
-    """Delete a version's extents that are not its content: thumbnail, preview and the small copy of a video.
+    """Delete a version's non-content extents: its thumbnail, its preview and the small copy of a video.
 
-    The condition `is_chosen` selects only some of them. The caller must have locked the version's drive.
+    Pass the condition `is_chosen` to delete only some of them. The caller must hold the lock on the version's drive.
     """
     extents = list(_extents().where(Extent.version == version_id, is_chosen).tuples())
     _let_go(extents, partial(_delete_each, extents))
 
 
 def _first(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
-    """Return up to `limit` rows of a query for these IDs."""
+    """Run `query` on `ids` in batches, and return up to `limit` rows in total."""
     found: list[Row] = []
     for batch in chunked(ids, prepared.SOME):
         found += query(batch, limit - len(found))
@@ -83,9 +88,9 @@ def _first(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str],
 
 
 def _delete_files(files: Sequence[str], limit: int) -> int:
-    """Delete files with their versions and extents.
+    """Delete files along with their versions and extents.
 
-    If there are more than `limit` versions or extents, delete only `limit` of them. The next sweeps delete the rest.
+    If there are more than `limit` versions or extents, delete only `limit` of them and leave the rest for later sweeps.
     """
     extents = _first(_first_extents, files, limit + 1)
     if len(extents) > limit:
@@ -100,15 +105,15 @@ def _delete_files(files: Sequence[str], limit: int) -> int:
 
 
 def _let_go(extents: Sequence[_Extent], delete: Callable[[], list[str]]) -> None:
-    """Delete extents, and start the grace period of the chunks to which no other extent refers.
+    """Delete extents, and start the grace period for chunks that are no longer referenced.
 
-    `delete` deletes the extents, and returns the chunks to which they referred.
+    The `delete` callback deletes the extents and returns the IDs of the chunks they referenced.
     """
     chunks: dict[str, str | None] = {chunk_id: owner_id for _, _, chunk_id, owner_id in extents}
-    # Without these locks, two sweeps that delete the last two extents of a chunk would each still see the other's
-    # extent, and the chunk's grace period would never begin.
+    # Without these locks, two sweeps deleting a chunk's last two extents would each still see the other's extent, and
+    # the chunk's grace period would never start.
     _lock_chunks(sorted(chunks))
-    # Before the chunks were locked, background encryption may have replaced some of them by others.
+    # Background encryption may have replaced some of the chunks before they were locked.
     replacements = set(delete()) - chunks.keys()
     _lock_chunks(sorted(replacements))
     by_owner = defaultdict(list)
@@ -133,7 +138,7 @@ def _delete_all_of(files: Sequence[str]) -> list[str]:
 
 
 def _delete_empty(folders: Sequence[str]) -> int:
-    """Delete those of the folders that are empty now. Return their number."""
+    """Delete the given folders that are now empty, and return how many were deleted."""
     full = set(_full(folders))
     return _delete_entries([folder_id for folder_id in folders if folder_id not in full])
 
@@ -190,7 +195,7 @@ def _release(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
     )
 
 
-# These two queries read the chunks of extents before the extents are deleted.
+# The next two queries read the chunk IDs of extents that are about to be deleted.
 @prepared.rows(str)
 def _chunk(version_id: str, position: int) -> Any:
     return locked(Extent.select(Extent.chunk).where(_one_extent(version_id, position)))

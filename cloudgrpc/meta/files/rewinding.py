@@ -1,7 +1,7 @@
-"""Rewind a folder in short transactions. Each step is an ordinary change, and needs no storage.
+"""Rewind a folder in short transactions. Each step is an ordinary change and needs no additional storage.
 
-Only the request is stored, never the plan. A plan follows from the drive's present state, so a rewind is idempotent:
-after an interruption, or when the drive has changed under it, it continues with a new plan.
+Only the request is stored, never the plan. The plan is derived from the drive's current state, which makes a rewind
+idempotent: if it's interrupted, or the drive changes while it's running, it continues with a new plan.
 """
 
 from __future__ import annotations
@@ -58,25 +58,25 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.rewinding import Simulation, Step
     from cloudgrpc.meta.files.tree import Limits, Person
 
-# The job queue continues a rewind after this time without a step.
+# The job queue takes over a rewind if no step has been applied for this long.
 ABANDONED_US = 60_000_000
 
-# How long the drive keeps what a rewind has replaced. A device's rewind may have happened without its owner.
+# How long the drive keeps what a rewind replaced. A device may have started a rewind without the owner's involvement.
 HOLD_US = DAY_US
 DEVICE_HOLD_US = mass_changes.HOLD_US
 
-# A step raises these before it has changed anything.
+# Errors that a step raises before it has changed anything.
 _REFUSALS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong)
 
 
 @dataclass(frozen=True)
 class Job(Request):
-    """A rewind of a drive. It is also the `Person` who takes the steps: the owner, without a key."""
+    """A rewind of a drive. Also acts as the `Person` who applies the steps: the owner, without an access key."""
 
     account_id: str
     email: str
     root_id: str
-    # The name of the access key that has asked for the rewind, or "" for a session.
+    # The name of the access key that requested the rewind, or "" for a session.
     device: str = ""
     key = None
 
@@ -85,22 +85,22 @@ class Job(Request):
 class Plan:
     job: Job
     steps: list[Step]
-    # The rewind leaves something as it is, because others would see it.
+    # Whether the rewind skips a change because it would reveal something to other people.
     withholds: bool
-    # A new share or link outdates the plan. See `audiences.last_added_at`.
+    # Used to detect a new share or link, which invalidates the plan. See `audiences.last_added_at`.
     audiences_added_at: tuple[int, int]
-    # A rewind of the drive was unfinished when the plan was made.
+    # Whether the drive had an unfinished rewind when the plan was made.
     was_rewinding: bool
 
     @cached_property
     def final_places(self) -> dict[str, tuple[str, str]]:
-        """The last place that the steps give each entry, by its ID. A file may be "a (2)" before it becomes "a"."""
+        """Each entry's final folder and name, by entry ID. A file may be "a (2)" before it becomes "a"."""
         return {step.entry_id: step.place for step in self.steps if step.place}
 
 
 @dataclass(frozen=True)
 class Progress:
-    """The result of some steps. Later steps rely on earlier ones, so the rest of a plan ends with a failed one."""
+    """The result of a batch of steps. Later steps depend on earlier ones, so a failure aborts the rest of the plan."""
 
     taken_count: int = 0
     failed_id: str = ""
@@ -108,10 +108,10 @@ class Progress:
 
 
 def job_for(person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Job:
-    """Return the unfinished rewind with this target, or else a new one. Without a moment, that undoes the last one.
+    """Return the unfinished rewind with this target if there is one, or else a new rewind.
 
-    `moment` is the time to return to. An undo is a rewind to the moment at which the last rewind began, of that
-    rewind's folder. A client names that moment as the preview reported it, so without its microseconds. Nothing is
+    `moment` is the restore point. If it's None, the last rewind is undone, by rewinding the same folder to the time
+    that rewind began. Clients send that time as the preview reported it, which is without microseconds. Nothing is
     stored until `take` runs.
 
     Raises: AccessKeyConfined, Missing, OwnerOnly, InvalidField.
@@ -134,7 +134,7 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
     is_undo = False
     if last is not None and last.folder_id == folder_id and _is_same_moment(last.began_at, moment):
         is_undo = True
-        # The rounded moment would also undo what was changed in the millisecond before the last rewind.
+        # Use the exact time. The rounded time would also undo changes made in the millisecond before the last rewind.
         moment = int(last.began_at)
 
     began_at = now()
@@ -154,9 +154,9 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
 
 
 def begun_job(person: Person, began_at: int) -> tuple[Job, bool]:
-    """Return the rewind that began at a moment, and whether it is finished.
+    """Return the rewind that began at `began_at`, and whether it has finished.
 
-    Raises: AccessKeyConfined; RewindSuperseded unless it is the drive's last rewind.
+    Raises: AccessKeyConfined; RewindSuperseded if it isn't the drive's most recent rewind.
     """
     trash.check_unconfined(person)
     row = Rewind.get_or_none(Rewind.account == person.account_id, Rewind.began_at == began_at)
@@ -166,16 +166,16 @@ def begun_job(person: Person, began_at: int) -> tuple[Job, bool]:
 
 
 def last_began_at(person: Person) -> int:
-    """Return when the last rewind of a person's drive began, or 0 if there was none."""
+    """Return when the most recent rewind of the user's drive began, or 0 if there hasn't been one."""
     return int(Rewind.select(Rewind.began_at).where(Rewind.account == person.account_id).scalar() or 0)
 
 
 def abandoned(account_id: str) -> Job | None:
-    """Return the rewind that a drive's queued job has to finish. If there is none, remove that job."""
+    """Return the rewind that a drive's queued job should finish. If there isn't one, remove the job."""
     tree.lock([account_id])
     row = Rewind.get_or_none(Rewind.account == account_id)
     if row is None:
-        # A backup has the job, but not the rewind.
+        # Backups include the job but not the rewind.
         queue.remove(jobs.REWIND, account_id)
         return None
     return _stored_job(row)
@@ -210,7 +210,7 @@ def plan(job: Job, failed_ids: Set[str] = frozenset(), if_match: str = "") -> Pl
 
 
 def count_left(job: Job) -> int:
-    """Count the steps that a rewind has not taken. None are left if its folder was deleted."""
+    """Count a rewind's remaining steps. Return 0 if its folder has been deleted."""
     try:
         return len(plan(job).steps)
     except Missing:
@@ -218,10 +218,10 @@ def count_left(job: Job) -> int:
 
 
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
-    """Take the next steps of a plan. The first call also stores the rewind.
+    """Apply the next steps of a plan. The first call also stores the rewind.
 
-    It asks for a new plan instead if it interrupts an earlier rewind. It also does so if the drive has got a share or
-    link since the plan was made, because the plan could show that audience something that it has never seen.
+    If this interrupts an earlier rewind, ask for a new plan instead. Do the same if a share or link has been added to
+    the drive since the plan was made, because the plan could show that audience something it has never seen.
 
     Raises: Missing; RewindSuperseded if a later rewind has begun.
     """
@@ -238,9 +238,9 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
     if is_new:
         _begin(job, moment)
 
-    # Each step postpones the job that takes over if no further step follows.
+    # Keep postponing the queued job, which takes over if the steps stop coming.
     queue.schedule(jobs.REWIND, job.account_id, moment + ABANDONED_US, account_id=job.account_id)
-    # The earlier rewind is stopped only now, so it may have taken steps that the plan does not know.
+    # The earlier rewind has only just been stopped, so it may have applied steps that this plan doesn't know about.
     if interrupts_another:
         return Progress(needs_new_plan=True)
     progress = _take_steps(plan, steps, limits)
@@ -249,7 +249,10 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
 
 
 def finish(job: Job, *, is_complete: bool) -> None:
-    """End a rewind, and the reports of the mass changes that it has undone. `is_complete`: it has left nothing out."""
+    """Finish a rewind, and clear the reports of any mass changes it has undone.
+
+    `is_complete` means that the rewind didn't skip anything.
+    """
     tree.lock([job.account_id])
     if last_began_at(job) != job.began_at:
         return
@@ -263,12 +266,12 @@ def _change_token(simulation: Simulation) -> str:
 
 
 def _is_rewinding(person: Person) -> bool:
-    """Return whether the last rewind of a person's drive is unfinished."""
+    """Return whether the user's drive has an unfinished rewind."""
     return queue.state(jobs.REWIND, person.account_id) is not None
 
 
 def _is_same_moment(stored_at: int, requested_at: int) -> bool:
-    """Return whether a request names a stored time, either exactly or as the protocol has rounded it."""
+    """Return whether a requested time matches a stored time, either exactly or at the protocol's precision."""
     return requested_at in {stored_at, to_protocol_precision(stored_at)}
 
 
@@ -287,10 +290,12 @@ def _stored_job(row: Rewind) -> Job:
 
 
 def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
-    """Play the rewind through in memory, from the undo log, without changing the drive. Raises: Missing.
+    """Simulate the rewind in memory from the undo log, without changing the drive.
 
-    The planner needs the links and shares (audiences) and the new photos, because by default it shows no audience
-    anything new, and trashes no photo. It leaves out the entries in `failed_ids`, whose steps were refused.
+    The planner needs the links and shares (audiences) and the new photos, because by default it doesn't reveal anything
+    new to an audience or move photos to the trash. It skips the entries in `failed_ids`, whose steps were rejected.
+
+    Raises: Missing.
     """
 
     def child_id(folder_id: str, name: str) -> str | None:
@@ -310,10 +315,10 @@ def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
 
 
 def _begin(job: Job, moment: int) -> None:
-    """Store a new rewind in place of the last one, and record its event. If a device asked for it, mail the owner.
+    """Store a new rewind in place of the last one, and record its event.
 
-    Two holds keep the drive from deleting what it was like at the target and just before the rewind, so that the owner
-    can undo it or choose another moment.
+    If a device requested the rewind, email the owner. Two holds preserve the drive's state at the restore point and
+    just before the rewind, so that the owner can undo the rewind or choose a different restore point.
     """
     path = tree.reach_folder(job, job.folder_id).owner_path
     Rewind.delete().where(Rewind.account == job.account_id).execute()
@@ -338,14 +343,14 @@ def _begin(job: Job, moment: int) -> None:
 
 
 def _take_steps(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
-    """Take steps in order, and stop at the first that is refused or whose entry somebody else has changed since.
+    """Apply steps in order, stopping if one is rejected or someone else has since changed its entry.
 
-    A step that is already done is skipped, and counts as taken.
+    A step that has already been applied is skipped, but still counted.
     """
     job = plan.job
     changed_ids = former_states.changed_among([step.entry_id for step in steps], job.began_at)
     for taken_count, step in enumerate(steps):
-        # The next plan leaves out what somebody else has changed.
+        # The next plan will skip entries that someone else has changed.
         if step.entry_id in changed_ids:
             return Progress(taken_count, needs_new_plan=True)
         if _is_done(plan, step):
@@ -360,29 +365,29 @@ def _take_steps(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
 
 
 def _is_done(plan: Plan, step: Step) -> bool:
-    """Return whether another worker of the same rewind has already taken a step.
+    """Return whether another worker on the same rewind has already applied a step.
 
-    There are two workers if planning takes longer than ABANDONED_US, or if a client calls again while the job queue
-    continues its rewind.
+    There can be two workers if planning takes longer than `ABANDONED_US`, or if a client sends another request while
+    the job queue is continuing its rewind.
     """
     present = _present_state(step.entry_id)
     if present is None:
         return False
     parent_id, name, version_id = present
     if step.goes_to_trash:
-        # An entry that was trashed or purged has no parent.
+        # A trashed or purged entry has no parent.
         return parent_id is None
     if step.version_id:
-        # A step sets the version and the place in one transaction, so the version proves both.
+        # A step sets the version, folder and name in one transaction, so checking the version is enough.
         return version_id == step.version_id
     return (parent_id, name) in {step.place, plan.final_places[step.entry_id]}
 
 
 def _take_step(job: Job, step: Step, limits: Limits) -> None:
-    """Return one entry to its earlier state: trash it, or give it back its place, its version, or both.
+    """Revert one entry: move it to the trash, or restore its earlier folder and name, version, or both.
 
-    `step.place` is the folder and the name to return to, or None if they stay. An entry that is not live is restored
-    from the trash to there. `options.reveals` allows content that a link or share has never shown.
+    `step.place` is the folder and name to go back to, or None if they don't change. An entry that isn't live is
+    restored there from the trash. `options.reveals` allows content that a link or share has never shown.
     """
     if step.goes_to_trash:
         changes.trash(job, step.entry_id)
@@ -394,8 +399,8 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
             versions.prepare_rewind(job, step.entry_id, step.version_id, job.began_at, may_be_unseen=may_be_unseen)
         )
 
-    # The place and the version change together. A former state between them would claim that the new place has shown
-    # the replaced content.
+    # Move the entry and change its version together. Otherwise, the undo log would get an intermediate state in which
+    # the replaced content appears to have been visible at the new path.
     if step.place is None:
         entry_updates.apply(version_updates)
     elif tree.is_within(job.root_id, step.entry_id):
@@ -409,7 +414,7 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
 
 @prepared.exists
 def _has_changed_contents(entry_id: str, moment: int) -> Any:
-    """Return whether anything but a rewind has added or changed an entry below this one since a moment."""
+    """Return whether anything but a rewind has added or changed a descendant of the entry since `moment`."""
     contents = tree.below(Entry.parent == entry_id)
     is_changed = former_states.is_changed_since(moment, counts_rewinds=False)
     return tree.entries_of(contents, Entry.entry_id).where(is_changed).limit(1)
@@ -431,7 +436,7 @@ def _new_photo_ids(account_id: str, moment: int) -> Any:
 
 @prepared.rows(tuple[str, int, prepared.Sum])
 def _unchanged_files(account_id: str, moment: int) -> Any:
-    """Return for each folder the number and the bytes of the files directly in it that the timeline lacks."""
+    """Return, for each folder, the count and total size of its direct files that aren't in the timeline."""
     return (
         Entry.select(Entry.parent, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
         .join(Version, on=(Version.version_id == Entry.version_id))

@@ -1,10 +1,11 @@
-"""Keep a file the same file, by whichever steps a program saves it.
+"""Preserve a file's identity, whichever sequence of steps a program uses to save it.
 
-Programs delete or rename a document and put a new file at its name. When one access key does both as editors do, the
-new content becomes a version of the old file, which keeps its ID, links and shares. Each step leaves a valid drive, so
-a save that stops halfway loses nothing. Sessions are left alone: a person in the page or the shell means what they do.
+Many programs save by deleting or renaming the document and putting a new file at its name. When a single access key
+does both in the way editors do, the new content becomes a version of the old file, which keeps its ID, links and
+shares. Every step leaves the drive in a valid state, so nothing is lost if a save stops halfway. Sessions are exempt,
+because a user of the web app or the shell takes each action on purpose.
 
-`move`, `copy` and `delete` raise the errors of the same changes in `changes` and `copying`.
+`move`, `copy` and `delete` raise the same errors as their counterparts in `changes` and `copying`.
 """
 
 from __future__ import annotations
@@ -47,33 +48,33 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
-# A path that existed until now need not meet the limits again.
+# For paths that already existed, which don't need to be checked against the limits again.
 _UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)
 
 
 @dataclass(frozen=True)
 class Writing:
-    """How a version came into being."""
+    """How a version was written."""
 
-    # The version's upload began at this time. None stands for now.
+    # When the version's upload began. None means now.
     began_at: int | None = None
-    # The version is empty, and only reserves a new name.
+    # Whether the version is empty and only reserves a new name.
     is_placeholder: bool = False
-    # If the file had this content already, no new version remains.
+    # Whether to discard the new version if the file already had the same content.
     only_if_changed: bool = False
 
 
 def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[str, int]:
-    """Fit a file's new version into its history. Return the file's ID and the version's number, which may both change.
+    """Fit a file's new version into its history. Return the file ID and version number; both may change.
 
-    The caller must have locked the drive, and calls `prune` next.
+    The caller must hold the drive lock, and should call `prune` next.
 
-    The version replaces a placeholder, which only reserved the name. A new file that an access key puts at a name which
-    a document has just left becomes that document's next version. With `how.only_if_changed`, a version that repeats
-    the earlier content is dropped.
+    The version replaces any placeholder that was reserving the name. If an access key puts a new file at a name that a
+    document has just vacated, the new file becomes that document's next version. With `how.only_if_changed`, a version
+    with the same content as before is dropped.
     """
     if owner_id != person.account_id:
-        # `webdav.shared_files` explains why.
+        # See `webdav.shared_files` for the reason.
         vacated_names.forget(file_id)
     if rules.is_plain_version(_sizes(file_id)):
         return file_id, versions.newest_number(file_id)
@@ -91,12 +92,12 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
 
 
 def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: Writing) -> None:
-    """Delete the versions that the newest one has pushed out or made pointless.
+    """Delete the versions that the newest one has pushed over the limit or made redundant.
 
-    `number` is the newest version's number, and `keep` how many versions a file may have. The pointless one is an empty
-    version that the person has just made, because programs truncate a file before they write it.
+    `number` is the newest version's number, and `keep` is the maximum number of versions per file. A redundant version
+    is an empty one that the user has just created, which happens because programs truncate a file before writing to it.
     """
-    # This comes first, because the quota has counted on what it frees.
+    # Do this first, because the quota check relied on the storage it frees.
     versions.prune(owner_id, file_id, path, number, versions.limit_for(person, owner_id, keep))
     if how.only_if_changed and number > 1 and _sizes(file_id)[1:] == [0]:
         earlier = _newest(file_id)[1]
@@ -105,11 +106,11 @@ def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int
 
 
 def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
-    """Move an entry to a free name, and return its new path.
+    """Move an entry to an unused name, and return its new path.
 
-    If the move brings a freshly written file (the carrier) to the name that a document has just left, its content
-    becomes that document's next version. With `only_if_changed`, equal content adds no version. Any other move of a
-    file without a temporary name is remembered, because it may set a document aside as the first step of a save.
+    If a newly written file (the carrier) is moved to a name that a document has just vacated, its content becomes that
+    document's next version. With `only_if_changed`, identical content doesn't add a version. Any other move of a file
+    with a non-temporary name is recorded, because it may be the first step of a save, which sets the document aside.
     """
     moved = changes.reach_to_change(person, entry_id)
     path = changes.move(person, entry_id, to, limits)
@@ -125,7 +126,7 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
             _finish(person, file_id, limits, Writing(only_if_changed=only_if_changed))
     elif not is_temporary(moved.name) and not tree.keeps_no_past(person, moved.owner_id):
         if is_written:
-            # A renamed document must not count as a leftover, whatever its new name is.
+            # A renamed document must never be treated as a leftover, whatever its new name is.
             scratch_files.unmark(entry_id)
         vacated_names.add(person, entry_id, moved.parent_id or "", moved.name)
     return path
@@ -134,9 +135,9 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
 def copy(
     person: Person, entry_id: str, to: copying.CopyTo, limits: Limits, *, only_if_changed: bool = False
 ) -> copying.Copied:
-    """Copy an entry. A copied file may be the last step of a save, and then becomes the document's next version.
+    """Copy an entry. If the copy is the last step of a save, it becomes the document's next version.
 
-    The result then has the document's ID. With `only_if_changed`, equal content adds no version.
+    In that case, the result has the document's ID. With `only_if_changed`, identical content doesn't add a version.
     """
     copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
     if copied.folders:
@@ -147,11 +148,13 @@ def copy(
 
 
 def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, *, is_move: bool) -> None:
-    """Give a file the content of another, unless that is a placeholder. The caller has locked and checked both.
+    """Replace the content of `target` with that of `source`, unless the source is a placeholder.
 
-    The target keeps its ID, versions, links and shares. With `is_move`, the source disappears. If it was made only to
-    carry the content, its version moves to the target (it is absorbed), which needs no further quota. Otherwise the
-    content is copied, and the source is deleted.
+    The caller must have locked and checked both files. The target keeps its ID, versions, links and shares.
+
+    With `is_move`, the source is removed. If it was created only to carry the content, the target absorbs it: its
+    version moves to the target, which needs no additional quota. Otherwise, the content is copied and the source is
+    deleted.
     """
     is_absorbed = is_move and source.owner_id == target.owner_id and _only_carries_content(person, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
@@ -171,13 +174,14 @@ def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, 
 def delete(
     person: Person, entry_id: str, conditions: changes.Removal, limits: Limits, documents: Sequence[str] = ()
 ) -> bool:
-    """Delete an entry, and return whether it is in the trash.
+    """Delete an entry, and return whether it ended up in the trash.
 
-    An editor's leftover, such as its lock file, is deleted permanently. `documents` are the IDs of files in other
-    folders to which a leftover may belong.
+    An editor's leftover, such as a lock file, is deleted permanently. `documents` lists the IDs of files in other
+    folders that a leftover may belong to.
 
-    If the file was set aside as a backup and the same key has put a new file (the successor) at its former name, this
-    deletion ends a save. The file then returns to that name, with the successor's content as its newest version.
+    If the file was set aside as a backup, and the same key has put a new file (the successor) at its original name,
+    this deletion completes a save. The file then moves back to that name, with the successor's content as its newest
+    version.
     """
     entry = changes.reach_to_change(person, entry_id, conditions.what)
     is_leftover = not entry.is_folder and person.key and scratch_files.is_leftover(person, entry, documents)
@@ -191,7 +195,8 @@ def delete(
     if entry.is_folder or not is_trashed:
         return is_trashed
     successor = Entry.get_or_none(Entry.entry_id == vacated_names.successor(person, entry_id)) if person.key else None
-    # A placeholder must look the same until it is written, or davfs2 sees a conflict. Its content continues the file.
+    # A placeholder must look unchanged until it's written, or davfs2 detects a conflict. Its content then becomes the
+    # old file's next version.
     is_written = successor and not scratch_files.is_placeholder(successor.entry_id, successor.version_id)
     if successor and is_written and _continue(person, entry_id, successor):
         _finish(person, entry_id, limits, Writing(only_if_changed=True))
@@ -201,7 +206,7 @@ def delete(
 
 
 def _only_carries_content(person: Person, file: Reached, new_name: str) -> bool:
-    """Return whether a file that moves was made just to bring its content there."""
+    """Return whether a file being moved was created only to deliver its content to the new name."""
     if person.key is None or not rules.may_carry_content(file.name, new_name, now() - file.created_at):
         return False
     is_own_work = Version.get_by_id(file.version_id).made_by == person.email
@@ -219,14 +224,14 @@ def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
 def _continue_name(
     person: Person, new: Entry, filled_at: int, carrier: rules.Carrier | None = None, *, may_revive: bool = True
 ) -> str:
-    """Let the file that has just left a new file's name continue there. Return the ID of the file at that name.
+    """Merge a new file into the file that just vacated its name. Return the ID of the file now at that name.
 
-    `may_revive` is False for a new placeholder, which may be meant as an empty file. A deleted file then stays in the
-    trash until content arrives.
+    `may_revive` is False for a new placeholder, which might be intended as an empty file. In that case, a deleted file
+    stays in the trash until content arrives.
 
-    `carrier` has the new file's earlier name if it was moved here, and is None if it was uploaded here.
+    `carrier` has the new file's previous name if it was moved here, and is None if it was uploaded here.
     """
-    # The name must have been vacated shortly before `filled_at`, when the new file began to arrive.
+    # The name must have been vacated shortly before `filled_at`, which is when the new file started to arrive.
     old_id, is_retry = vacated_names.find(person, new.parent_id or "", new.name, filled_at) or ("", False)
     if not old_id or old_id == new.entry_id:
         return str(new.entry_id)
@@ -241,18 +246,19 @@ def _continue_name(
 
 
 def _continue(person: Person, old_id: str, new: Entry) -> bool:
-    """Put an old file in the place of a new one, with the new content. Return False if that is not possible.
+    """Put an old file in place of a new one, with the new file's content. Return False if that's impossible.
 
-    The old file keeps its ID, versions, links and shares, and the new one is deleted. So the new one must be bare, with
-    one version and no link or share. The old file is in the trash, or the editor has renamed it as its backup. In the
-    latter case, a copy of it stays under the backup's name.
+    The old file keeps its ID, versions, links and shares, and the new file is deleted. The new file must therefore have
+    only one version, and no links or shares. The old file is either in the trash, or the editor has renamed it as a
+    backup. If it was renamed, a copy is left under the backup's name.
     """
     old = Entry.get_by_id(old_id)
     if old.purged_at is not None or not scratch_files.is_bare(new.entry_id):
         return False
     if old.trashed_at is None and not _has_storage_for_copy(old):
         return False
-    # The new version must predate the move. If the file enters a share, its members then see none of the earlier ones.
+    # The new version must predate the move. That way, if the file moves into a shared folder, the members don't see any
+    # of its previous versions.
     saved_at = now()
     try:
         with DATABASE.atomic():
@@ -272,15 +278,18 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
 
 
 def _has_storage_for_copy(file: Entry) -> bool:
-    """Return whether a copy fits without `auto_free`, which would delete trash for a backup that lasts a second."""
+    """Return whether a copy of the file fits in the quota without `auto_free`.
+
+    `auto_free` would delete trash to make space for a backup that only exists for a second.
+    """
     return quota.balance_of(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
 
 
 def _absorb(person: Person, file: Reached, new: Reached, saved_at: int) -> None:
-    """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`.
+    """Make the only version of `new` the newest version of `file`, then delete `new`.
 
-    A placeholder is an empty version that only reserves a name. The version's row moves, so nothing is copied or
-    charged. The WebDAV properties of `new` move with it.
+    If that version is a placeholder (an empty version that only reserves a name), `new` is just deleted. Otherwise, the
+    version's row is moved, so nothing is copied or charged to the quota. The WebDAV properties of `new` move with it.
     """
     if scratch_files.is_placeholder(new.entry_id, new.version_id):
         changes.take_out(file.owner_id, [new.entry_id])
@@ -300,12 +309,12 @@ def _absorb(person: Person, file: Reached, new: Reached, saved_at: int) -> None:
 
 
 def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
-    """Go back to the version before the newest, or before a truncation, if it has the same content.
+    """Revert to the previous version, or to the one before a truncation, if it has the same content.
 
-    So saving an unchanged document adds no version. A truncation is the empty version that a program makes just before
-    it writes. The earlier version takes over the times and the mode of the dropped one.
+    As a result, saving an unchanged document doesn't add a version. A truncation is the empty version that a program
+    creates just before writing. The earlier version takes on the timestamps and mode of the dropped version.
 
-    Return the number of that version, or None if the content has changed.
+    Return the number of the version that was kept, or None if the content has changed.
     """
     found = _newest(file_id)
     for count, earlier in enumerate(found[1:], 1):
@@ -316,7 +325,7 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
                 earlier.mode = found[0].mode
                 earlier.is_foreign = found[0].is_foreign
             if count > 1:
-                # The number must not go back, because others may have seen that of the truncation.
+                # The version number must not decrease, because other clients may have seen the truncation's number.
                 earlier.number = found[0].number
             changes.discard(owner_id, [one.version_id for one in found[:count]])
             earlier.save(only=earlier.dirty_fields)
@@ -336,7 +345,7 @@ def _is_truncation(person: Person, earlier: Version) -> bool:
 def _is_repeated(person: Person, owner_id: str, newest: Version, earlier: Version) -> bool:
     if earlier.is_extra or (newest.size_bytes, newest.link_target) != (earlier.size_bytes, earlier.link_target):
         return False
-    # People upload a file again to replace a damaged one.
+    # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
     good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
     is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
     return not is_damaged and digests.have_same_bytes(newest, earlier, sealing.wrapped_of(owner_id), person)

@@ -1,4 +1,4 @@
-"""Tell the placeholders and leftovers of a save from a person's files. Leftovers need no place in the trash."""
+"""Distinguish the placeholders and leftovers of a save from the user's own files. Leftovers can skip the trash."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# At most this many versions are compared with one deleted file.
+# The maximum number of versions to compare with one deleted file.
 MAX_COMPARED = 100
 
 
 def mark(person: Person, file_id: str, name: str, placeholder_id: str = "") -> None:
-    """Note that the person's key has created a file, if it is a placeholder or has a temporary name."""
+    """Record that the user's access key created a file, if it's a placeholder or has a temporary name."""
     if person.key and (placeholder_id or is_temporary(name)):
         unmark(file_id)
         _mark(entry_id=file_id, key_id=person.key.key_id, placeholder_id=placeholder_id)
@@ -37,22 +37,22 @@ def unmark(file_id: str) -> Any:
 
 
 def is_placeholder(file_id: str, version_id: str | None) -> bool:
-    """Return whether a version only holds the file's name."""
+    """Return whether a version only reserves the file's name."""
     row = _find(file_id)
     return row is not None and row[1] == version_id
 
 
 def is_bare(file_id: str) -> bool:
-    """Return whether a file is nothing but its content: it has no older version, no share and no link."""
+    """Return whether a file has no previous versions, shares or links."""
     return Version.select().where(Version.entry == file_id).count() == 1 and not _is_shared(file_id)
 
 
 def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) -> bool:
-    """Return whether nothing of the person's would be lost with a file.
+    """Return whether a file is an editor's leftover, which can be deleted without losing any user data.
 
-    The name alone never decides. The same key must have created the file, and it must be the lock of a document
-    beside it, or else new and either empty or a copy of such a document's version. `documents`: IDs of more files to
-    count as such.
+    The name alone is never enough. The file must have been created by the same access key. It must also either be the
+    lock file for a document in the same folder, or be new and either empty or a copy of one of such a document's
+    versions. `documents` lists the IDs of additional files to treat as such documents.
     """
     key_id, placeholder_id = _find(file.entry_id) or (None, None)
     if placeholder_id and placeholder_id == file.version_id:
@@ -70,7 +70,7 @@ def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) ->
     if verdict is Leftover.IF_DOCUMENT_IS_BESIDE:
         end = name_key(locked_name(file.name, version.size_bytes))
         return bool(Entry.select().where(is_beside & Entry.name_key.endswith(end)).exists())
-    # The original of a copy is a file that has just changed, or the one whose backup this file is by its name.
+    # Possible originals are files that have just changed, and the file that this one's name marks it as a backup of.
     is_original = (Entry.modified_at > now() - MOMENT_US) | (Entry.name_key == name_key(backed_up_name(file.name)))
     alike = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
     others = alike.where(is_beside & is_original).limit(MAX_COMPARED)

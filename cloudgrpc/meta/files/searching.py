@@ -1,4 +1,4 @@
-"""Find files and folders anywhere below a folder: by a search, the recent ones, and favourites."""
+"""Search for files and folders anywhere under a folder, and list recent files and favourites."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# These are a moment, the entry's ID, its parent's ID and its name.
+# (timestamp, entry ID, parent ID, name)
 Dated = tuple[int, str, str, str]
 
-# One call reads at most this many entries, besides those that an index rules out by their names.
+# The maximum number of entries read per call, not counting those that an index rules out by name.
 LOOKED_AT = 5000
 
 
 @dataclass(frozen=True)
 class SearchFilter:
-    """The conditions of a search. None and "" match everything."""
+    """Search criteria. None and "" match everything."""
 
     name: NamePattern | None
-    # The kind is "file" or "folder".
+    # "file" or "folder".
     kind: str
-    # The MIME type must begin with this text, which is in lower case.
+    # A lower-case MIME type prefix.
     mime_type: str
     larger_than: int | None  # bytes
     newer_than: int | None  # microseconds since 1970
@@ -48,18 +48,19 @@ class SearchFilter:
 @dataclass(frozen=True)
 class Found:
     entry: File | Folder
-    # This is the path as the person sees it.
+    # The path as the user sees it.
     path: str
-    # Only favourites have a permission here, because they come from several drives.
+    # Set only for favourites, because they can come from different drives.
     permission: str = ""
-    # This holds the video of a Live Photo.
+    # The video part of a Live Photo.
     motions: Sequence[File] = ()
 
 
 def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, limit: int) -> tuple[list[Found], str]:
-    """Return up to `limit` matching entries below a folder, in the order of their IDs, beginning after `after`.
+    """Return up to `limit` matching entries under a folder, ordered by ID and starting after `after`.
 
-    The second value is the `after` of the next call, or "" at the end. A page may be empty although more pages follow.
+    The second return value is the `after` for the next call, or "" at the end. A page can be empty even if more pages
+    follow.
 
     Raises: Missing.
     """
@@ -77,9 +78,9 @@ def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, lim
 
 
 def recent(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[list[Found], tuple[int, str] | None]:
-    """Return the person's own files as `newest_first` does, by the time when their newest version was stored.
+    """Return a page of the user's own files, most recently stored first, in the format of `newest_first`.
 
-    Hidden photos and Google's side files are left out.
+    Files are ordered by when their newest version was stored. Hidden photos and Google sidecar files are excluded.
     """
     columns = Entry.modified_at, Entry.entry_id, Entry.parent, Entry.name
     query = Entry.select(*columns).where(
@@ -91,7 +92,7 @@ def recent(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[l
 
 
 def favourite(person: Person, after: str, limit: int) -> tuple[list[Found], str]:
-    """Return a page of the person's favourites as `search` does, also those in other people's drives."""
+    """Return a page of the user's favourites, including those in other drives, in the format of `search`."""
     reached, last = favourites.reachable(person, after, limit)
     shown = reached[: how_many_fit(len(one.seen_path.encode()) for one in reached)]
     found = [Found(files.locate(one, person).entry, one.seen_path, one.permission) for one in shown]
@@ -99,10 +100,10 @@ def favourite(person: Person, after: str, limit: int) -> tuple[list[Found], str]
 
 
 def falling(query: Any, after: tuple[int, str] | None, count: int) -> Any:
-    """Return a query for the next rows by their falling moment. `query` selects the columns of a `Dated`."""
+    """Paginate `query` by descending timestamp. The query must select the columns of `Dated`."""
     moment = query.selected_columns[0]
     if after:
-        # `moment <= …` stands apart, so that the database can use an index.
+        # `moment <= ...` is a separate condition so that the database can use an index.
         query = query.where(moment <= after[0], (moment < after[0]) | (Entry.entry_id < after[1]))
     return query.order_by(moment.desc(), Entry.entry_id.desc()).limit(count)
 
@@ -110,10 +111,9 @@ def falling(query: Any, after: tuple[int, str] | None, count: int) -> Any:
 def newest_first(
     person: Person, folder: Reached, read: list[Dated], limit: int
 ) -> tuple[list[Found], tuple[int, str] | None]:
-    """Turn rows of the query `falling` into a page, with those of the first `limit` files that lie below the folder.
-
-    `read` has one row more than `limit` if more follow. The second result is the `after` of the next page, or None at
-    the end. A page may be empty although more follow.
+    """Build a page from the first `limit` rows of a `falling` query, keeping only the files under the folder.
+    `read` has `limit` + 1 rows if more follow. The second return value is the `after` for the next page, or None at the
+    end. A page can be empty even if more pages follow.
     """
     paths = _paths_below(folder, read)
 
@@ -123,7 +123,8 @@ def newest_first(
 
     file_ids = [entry_id for _, entry_id, _, _ in used if entry_id in paths]
     positions = {file_id: position for position, file_id in enumerate(file_ids)}
-    # Digests are left out. They would take most of the time to read a list, and half of its bytes on the line.
+    # Skip the digests. They would account for most of the time it takes to read a list, and half of its size on the
+    # wire.
     found = _views(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
     found.sort(key=lambda one: positions[cast("File", one.entry).file_id])
 
@@ -134,7 +135,7 @@ def newest_first(
 
 
 def _paths_below(folder: Reached, rows: list[Dated]) -> dict[str, str]:
-    """Return the paths of those rows that lie below the folder, by their IDs."""
+    """Return the paths of the rows that are under the folder, keyed by entry ID."""
     ancestry = Ancestry()
     ancestry.learn(parent_id for _, _, parent_id, _ in rows)
     paths = {}
@@ -146,16 +147,16 @@ def _paths_below(folder: Reached, rows: list[Dated]) -> dict[str, str]:
 
 
 def files_by_id(person: Person, folder: Reached, file_ids: list[str]) -> dict[str, File]:
-    """Return files that lie below the folder as `newest_first` does, without their paths."""
+    """Return files under the folder with the same details as `newest_first`, but without their paths."""
     found = _views(person, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
     return {cast("File", one.entry).file_id: cast("File", one.entry) for one in found}
 
 
 def _candidates(folder: Reached, wanted: SearchFilter, after: str) -> tuple[list[str], str]:
-    """Return the IDs of the entries that this call reads in order, and the last of them, or "" if none remain.
+    """Return the sorted entry IDs to examine in this call, and the last of them ("" if no more remain).
 
-    If the folder contains few entries, only those are read. Otherwise the call reads the next entries of the whole
-    drive whose names may match, so that its duration is limited.
+    If the folder contains few entries, only those are read. Otherwise, to bound the duration of the call, read the next
+    batch of entries from the whole drive whose names could match.
     """
     below = None if folder.depth == 0 else _ids_below(folder.entry_id)
     if below is not None:
@@ -166,9 +167,9 @@ def _candidates(folder: Reached, wanted: SearchFilter, after: str) -> tuple[list
 
 
 def _ids_below(folder_id: str) -> list[str] | None:
-    """Return the IDs of everything below a folder, or None if there are more than LOOKED_AT.
+    """Return the IDs of all of a folder's descendants, or None if there are more than `LOOKED_AT`.
 
-    It reads level by level, so that it can stop early in a large folder.
+    The folder is read one level at a time, so that the search can stop early in a large folder.
     """
     ids: list[str] = []
     folders = [folder_id]
@@ -189,13 +190,13 @@ def _may_be_offered(owner_id: str) -> Any:
     photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
     side_file = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
     is_side_file = fn.EXISTS(side_file.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))
-    # For an EXISTS within an OR, PostgreSQL may read the photos of all accounts.
+    # With an EXISTS inside an OR, PostgreSQL might read every account's photos.
     is_no_photo = fn.COALESCE(photo, "") == ""
     return (is_no_photo | hidden.is_shown(owner_id)) & ~is_side_file
 
 
 def _matches(folder: Reached, entry_ids: list[str], wanted: SearchFilter) -> Iterator[tuple[str, list[str]]]:
-    """Yield the IDs of matching entries below a folder in order, each with the names on its path."""
+    """Yield the ID and path components of each matching entry under a folder, ordered by ID."""
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name)
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)).where(_condition(wanted))
     if wanted.without_hidden_photos:
@@ -212,7 +213,7 @@ def _matches(folder: Reached, entry_ids: list[str], wanted: SearchFilter) -> Ite
 
 
 def _condition(wanted: SearchFilter) -> Any:
-    """Return the search filter as a condition on Entry and Version, without the parts that Python checks."""
+    """Convert the search filter to a condition on `Entry` and `Version`, except the parts checked in Python."""
     condition = Entry.parent.is_null(False)
     if wanted.kind:
         condition &= Entry.kind == wanted.kind
@@ -228,9 +229,9 @@ def _condition(wanted: SearchFilter) -> Any:
 def _views(
     person: Person, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
 ) -> list[Found]:
-    """Read the details of entries, and pair each with its path from `paths`. The order of `entry_ids` is not kept.
+    """Load the entries' details and pair each with its path from `paths`. The order isn't preserved.
 
-    `is_own` says that the person owns them, and so may see whether they are shared.
+    `is_own` means that the user owns the entries, and so may see whether they're shared.
     """
     found = []
     for batch in tree.batches(entry_ids):
@@ -251,13 +252,13 @@ def _listed_briefly(ids: Sequence[str]) -> Any:
     return descriptions.listed(with_digests=False).where(Entry.entry_id.in_(ids))
 
 
-# The index entry_account has all these columns.
+# The `entry_account` index covers all of these columns.
 @prepared.rows(str)
 def _named_like(owner_id: str, after: str, like: str, limit: int) -> Any:
     return (
         Entry.select(Entry.entry_id)
         .where(Entry.account == owner_id, Entry.entry_id > after)
-        # The operator is written out, because peewee's own `like` becomes GLOB on SQLite.
+        # Spell out the operator, because peewee's `like` becomes GLOB on SQLite.
         .where(NodeList([Entry.sort_key, SQL("LIKE"), like]))
         .order_by(Entry.entry_id)
         .limit(limit)

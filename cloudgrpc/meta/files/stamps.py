@@ -1,8 +1,8 @@
-"""Read the stamps that tell a client whether anything has changed in or below a folder.
+"""Read change tokens, which tell a client whether anything has changed in or under a folder.
 
-No writer maintains `Entry.stamp`, `Entry.total_bytes` or `Entry.entry_number`: the triggers in triggers.sql do. They
-note each change in `EntryChange`, and apply the notes to all folders above when the transaction commits. Until then,
-the transaction itself reads the earlier stamps and sizes.
+`Entry.stamp`, `Entry.total_bytes` and `Entry.entry_number` are maintained by the triggers in triggers.sql, not by
+application code. The triggers log each change in `EntryChange`, and apply the logged changes to all ancestor folders
+when the transaction commits. Until then, the transaction itself still sees the old change tokens and sizes.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
 
 FINGERPRINT = Cluster.select(Cluster.fingerprint)
 
-# The virtual folder with all shares has this number, which no entry has.
+# The entry number of the virtual folder that contains all shares. No real entry has this number.
 SHARED_NUMBER = 1
 
-# The event loop reads up to this many shares of a person, including those that wait or have ended.
+# The maximum number of a user's shares to read on the event loop, including pending and inactive shares.
 FEW_SHARES = 20
 
 
 @dataclass(slots=True)
 class Received:
-    """The state of an entry that somebody shares with the person."""
+    """The state of an entry that someone has shared with the user."""
 
     share_id: str
     entry_id: str
@@ -45,7 +45,7 @@ class Received:
     share_name: str
     permission: str
     owner_email: str
-    # This is the number of the owner's root folder, which the person never sees.
+    # The entry number of the owner's root folder, which the user never sees.
     owner_number: int
     stamp: int
     size_bytes: int
@@ -56,19 +56,24 @@ class Received:
 
 
 def fingerprint() -> str:
-    """Return a text that each restore of a backup changes."""
+    """Return a string that changes every time a backup is restored."""
     return "".join(_fingerprint())
 
 
 def digest(*state: object) -> str:
-    """Return a stamp for clients. `state` must include the fingerprint, because counters repeat after a restore."""
+    """Hash `state` into a change token for clients.
+
+    `state` must include the fingerprint, because counter values repeat after a restore.
+    """
     return hashlib.blake2s(repr(state).encode(), digest_size=16).hexdigest()
 
 
 def of_folder(person: Person, folder_id: str) -> str:
-    """Return a stamp of a folder's path, permission and everything below it. Raises: Missing.
+    """Return a change token that covers a folder's path, its permission and everything under it.
 
-    That of the root folder also covers the accepted shares and the newest waiting one, but not their contents.
+    The root folder's token also covers the accepted shares and the newest pending share, but not their contents.
+
+    Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
     shares = [] if folder.depth else [(one.share_id, one.name, one.permission) for one in received(person)]
@@ -77,12 +82,12 @@ def of_folder(person: Person, folder_id: str) -> str:
 
 
 def touch(entry_id: str | None) -> None:
-    """Change the stamps of an entry and of the folders above it."""
+    """Update the change tokens of an entry and its ancestors."""
     prepared.insert_row(EntryChange, entry_id=entry_id, added_bytes=0)
 
 
 def received(person: Person) -> list[Received]:
-    """Return the accepted shares that `sharing.with_me` lists, by one query."""
+    """Return the accepted shares that `sharing.with_me` lists, using a single query."""
     if tree.is_confined(person):
         return []
     leave_loop_if(lambda: _has_many_shares(person.email))
@@ -96,7 +101,10 @@ def accepted(email: str, moment: int) -> Any:
 
 @prepared.rows(Received)
 def waiting_from(email: str, owner: str, moment: int) -> Any:
-    """Return one owner's shares that the person at `email` has not answered yet. `owner` is the name in paths."""
+    """Return one owner's shares that the user at `email` hasn't responded to yet.
+
+    `owner` is the owner's name as it appears in paths.
+    """
     named = ShareName.select(ShareName.entry_id).where(ShareName.email == email, ShareName.owner == owner)
     return _received(Share.entry.in_(named) & (Share.email == email) & (Share.consent == WAITING), moment)
 
@@ -113,9 +121,9 @@ def _newest_waiting(email: str) -> Any:
 
 
 def _received(which: Any, moment: int) -> Any:
-    """Return a query for the shares that match the condition `which` and give access at a moment, as `Received`.
+    """Build a query for `Received` rows: the shares that match `which` and grant access at `moment`.
 
-    It leaves out expired and suspended shares, deleted entries, and owners whose accounts are closed or disabled.
+    This excludes expired and suspended shares, deleted entries, and owners whose accounts are closed or disabled.
     """
     is_active = (Share.until_at.is_null() | (Share.until_at > moment)) & ~Share.is_suspended
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
@@ -136,14 +144,14 @@ def _received(which: Any, moment: int) -> Any:
         )
         .join(Account)
         .join_from(Share, shared, on=(shared.entry_id == Share.entry))
-        # With `which` here too, PostgreSQL would search all shares of the person once for each of them.
+        # If `which` were repeated here, PostgreSQL would scan all of the user's shares once per share.
         .where(is_active, is_open, Share.share_id.in_(_live_shares(which)))
         .order_by(Share.created_at, Share.share_id)
     )
 
 
 def _live_shares(which: Any) -> Any:
-    """Return a query for the IDs of those of the shares whose entries are below their owners' root folders."""
+    """Build a query for the IDs of the matching shares whose entries are under their owner's root folder."""
     root_id = Account.select(Account.root_id).where(Account.account_id == Share.account)
     first = Share.select(Share.share_id, root_id, Share.entry, Value(0)).where(which)
     chain = first.cte("chain", recursive=True, columns=("share_id", "root_id", "entry_id", "step"))

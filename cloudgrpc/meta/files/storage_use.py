@@ -23,7 +23,7 @@ class StorageUsage:
     """An account's quota, and how much of it is used."""
 
     allocated_bytes: int
-    # This includes what open uploads have reserved.
+    # Includes storage reserved by uploads in progress.
     used_bytes: int
     auto_free: bool = False
     # The owner's uploads may take this part of `used_bytes`. It is what other people have reserved but not sent, and
@@ -32,23 +32,23 @@ class StorageUsage:
 
     @property
     def kept_bytes(self) -> int:
-        """Return the used storage that does not yield to the owner's uploads."""
+        """The used storage that can't be freed automatically for the owner's uploads."""
         return self.used_bytes - self.freeable_bytes
 
 
 @dataclass(frozen=True)
 class Usage:
-    """The use of an account's storage. Live files and folders are those outside the trash."""
+    """A breakdown of an account's storage usage. Live files and folders are those that aren't in the trash."""
 
-    # This counts the bytes of each MIME type.
+    # Bytes used per MIME type.
     by_type: dict[str, int]
-    # Only live files count.
+    # The number of live files.
     total_files: int
-    # Only live folders count, without the root folder.
+    # The number of live folders, excluding the root folder.
     total_folders: int
     live_bytes: int
     trash_bytes: int
-    # This is the size of the older versions of live files.
+    # The total size of the previous versions of live files.
     version_bytes: int
     reserved_bytes: int
 
@@ -65,10 +65,10 @@ def storage_usage(account_id: str) -> StorageUsage:
 
 
 def usage(person: Person) -> Usage:
-    """Return the use of the account's storage: by MIME type, and split into live files, older versions and trash.
+    """Return the account's storage usage by MIME type, and by live files, previous versions and trash.
 
-    The drive's running totals include the trash, which is counted here and subtracted. An access key that is confined
-    to a folder learns only about that folder, whose contents are all counted.
+    The drive's running totals include the trash, so it's counted here and subtracted. An access key that is restricted
+    to a folder only gets that folder's usage, which is computed by counting all of its contents.
     """
     prefer_indexes()
     if tree.is_confined(person):
@@ -84,7 +84,7 @@ def usage(person: Person) -> Usage:
     return Usage(
         by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],
-        # The root folder does not count.
+        # Exclude the root folder.
         total_folders=max(0, live[totals.ENTRY, "folder"] - 1),
         live_bytes=live_bytes,
         trash_bytes=trash.size_bytes,
@@ -95,5 +95,5 @@ def usage(person: Person) -> Usage:
 
 @prepared.number
 def _live_bytes(folder_id: str) -> Any:
-    """Return the size of the newest versions below a folder, without the changes of the running transaction."""
+    """Return the size of the newest versions under a folder, excluding the current transaction's changes."""
     return Entry.select(fn.MAX(Entry.total_bytes)).where(Entry.entry_id == folder_id)

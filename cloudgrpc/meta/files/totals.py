@@ -29,7 +29,7 @@ ENTRY = "entry"
 TYPE = "type"
 MONTH = "month"
 
-# Days count from this early date, because SQL rounds a negative quotient up.
+# Count days from a very early date, because SQL rounds negative quotients up.
 _FIRST_DAY = date(1, 1, 1)
 
 DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
@@ -37,7 +37,7 @@ DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
 
 @dataclass
 class Totals:
-    """Sums by the kind and the name of a `DriveTotal`."""
+    """Counts and sizes, keyed by the kind and name of a `DriveTotal`."""
 
     counts: Counter[tuple[str, str]] = field(default_factory=Counter)
     sizes: Counter[tuple[str, str]] = field(default_factory=Counter)
@@ -56,7 +56,7 @@ class Totals:
 
 @dataclass(slots=True)
 class _Group:
-    """Entries without versions, or versions that are alike."""
+    """An aggregated row: either entries without versions, or versions with the same properties."""
 
     kind: str
     is_newest: bool | None
@@ -68,7 +68,7 @@ class _Group:
 
 
 def month_of(day: int) -> str:
-    """Return a value of `DAY` as "2024-03"."""
+    """Convert a `DAY` value to a month, such as "2024-03"."""
     return (_FIRST_DAY + timedelta(day)).isoformat()[:7]
 
 
@@ -83,12 +83,12 @@ def kept(account_id: str) -> Totals:
 
 
 def of_trash(account_id: str) -> Totals:
-    """Count a drive's trash."""
+    """Compute the totals for a drive's trash."""
     return _summed(_of_trash(account_id))
 
 
 def within(entry_ids: Sequence[str]) -> Totals:
-    """Count entries with everything in them. None may be inside another."""
+    """Compute the totals for entries and their descendants. The entries must not be nested in each other."""
     return _summed(_within(entry_ids))
 
 
@@ -103,22 +103,22 @@ def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
 
 
 def recount() -> None:
-    """Count all drives again, because an earlier release or a backup has no totals."""
+    """Recompute the totals for all drives. Data from an earlier release or a backup doesn't include them."""
     DriveTotal.delete().execute()
     for account_id, root_id in rows(Account.select(Account.account_id, Account.root_id).where(Account.root_id != "")):
         _change(account_id, _summed([*_within([root_id]), *_of_trash(account_id), *_of_detached(account_id)]), 1)
 
 
 def _summed(groups: Iterable[_Group]) -> Totals:
-    """Add up groups of rows as the triggers do.
+    """Add up groups of rows in the same way as the triggers.
 
-    A file counts as an entry once, by its newest version. Extra versions do not count in the quota, and so under no
-    MIME type. Each version of a picture or video counts in the month when it was taken.
+    A file is counted as an entry once, through its newest version. Extra versions don't count towards the quota, so
+    they aren't counted under any MIME type. Every version of a picture or video is counted in the month it was taken.
     """
     found = Totals()
     for group in groups:
-        # Folders have no versions. Neither has an editor's temporary file once `saves` has moved its only version to
-        # the document, but it still has to be subtracted.
+        # Folders have no versions. Nor does an editor's temporary file once `saves` has moved its only version to the
+        # document, but that file still has to be subtracted.
         has_no_versions = group.mime_type is None
         if has_no_versions or group.is_newest:
             found.add(ENTRY, group.kind, group.count)
@@ -136,7 +136,7 @@ def _change(account_id: str, by: Totals, sign: int) -> None:
 
 
 def _grouped(entries: Any, join: str) -> Any:
-    """Turn a query for the kinds of entries into one for the `_Group`s of these and their versions."""
+    """Extend a query that selects entry kinds so that it returns `_Group` rows for the entries and versions."""
     is_newest = (Version.version_id == Entry.version_id).alias("is_newest")
     day = DAY.alias("day")
     sums = fn.COUNT(Entry.entry_id).alias("count"), fn.SUM(Version.size_bytes).alias("size_bytes")
@@ -164,7 +164,7 @@ def _of_trash(account_id: str) -> Any:
 
 @prepared.rows(_Group)
 def _of_detached(account_id: str) -> Any:
-    # The concatenation keeps the database from reading the whole drive by the index of accounts.
+    # The concatenation stops the database from using the account index, which would read the whole drive.
     return _below(
         Entry.entry_id.in_(detached.entry_ids(jobs.COPY, jobs.DELETION)) & (Entry.account.concat("") == account_id)
     )

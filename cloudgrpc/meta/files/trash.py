@@ -1,4 +1,4 @@
-"""List the trash, restore entries from it, and permanently delete them."""
+"""List the trash, and restore or permanently delete its entries."""
 
 from __future__ import annotations
 
@@ -62,18 +62,18 @@ class Trashed:
     entry_id: str
     name: str
     is_folder: bool
-    # The entry had this path before it was deleted.
+    # The entry's path before it was deleted.
     path: str
     trashed_at: int
-    # This is the size of a file's newest version, or 0 for a folder.
+    # The size of a file's newest version, or 0 for a folder.
     size_bytes: int
-    # This is `Entry.entry_number`.
+    # See `Entry.entry_number`.
     number: int
     mime_type: str
-    # This is the size of the files below a folder.
+    # The total size of the files under a folder.
     total_bytes: int
     change_token: str
-    # This is set if the entry lies in somebody else's trash. `path` is then as in `Reached.seen_path`.
+    # Set if the entry is in someone else's trash. In that case, `path` has the format of `Reached.seen_path`.
     owner_email: str = ""
 
 
@@ -95,15 +95,16 @@ class _Row:
 
 @dataclass(frozen=True)
 class RestoreTarget:
-    """The folder into which an entry is restored, and its name there."""
+    """The folder to restore an entry into, and the name to give it."""
 
-    # None is the folder from which the entry was deleted, and "" is the root folder.
+    # None means the folder the entry was deleted from, and "" means the root folder.
     folder_id: str | None
-    # With "", the entry keeps its name.
+    # The new name, or "" to keep the current name.
     name: str = ""
-    # If the folder is gone, the root folder is used. If the name is taken, a number is added to it.
+    # Whether to fall back to the root folder if the folder is gone, and to add a number if the name is taken.
     resolves_conflicts: bool = False
-    # The entry stays in the albums that have got a link since its deletion. A rewind checks those by itself.
+    # Whether the entry stays in albums that were given a link after it was deleted. A rewind checks those albums
+    # itself.
     stays_in_albums: bool = False
 
 
@@ -116,9 +117,9 @@ class Emptied:
 @dataclass(frozen=True)
 class Restored:
     entries: int = 0
-    # This many entries were restored under another name, or into the root folder.
+    # The number of entries restored under a different name or into the root folder.
     displaced: int = 0
-    # This many entries were left in the trash.
+    # The number of entries left in the trash.
     failed: int = 0
 
     def __add__(self, other: Restored) -> Restored:
@@ -138,11 +139,14 @@ class _Actor:
 def page(
     person: Person, after: tuple[int, str] | None, limit: int, key_id: str = "", folder_id: str = ""
 ) -> tuple[list[Trashed], tuple[int, str] | None]:
-    """Return up to `limit` entries of the person's trash, the newest first, beginning after `after`.
+    """Return up to `limit` entries from the user's trash, newest first, starting after `after`.
 
-    The second value is the `after` of the next page: the last entry's time of deletion and ID. It is None at the end.
-    What the person deleted in shared folders is listed while they may change those, so a page may be short.
-    `key_id`: only what this access key deleted. `folder_id`: what is in this deleted folder instead.
+    The second return value is the `after` for the next page (the last entry's deletion time and ID), or None at the
+    end. Entries that the user deleted in shared folders are listed only while the user can still edit those folders, so
+    a page may be short.
+
+    Pass `key_id` to list only what that access key deleted. Pass `folder_id` to list the contents of that deleted
+    folder instead.
 
     Raises: NotInTrash.
     """
@@ -154,7 +158,7 @@ def page(
     if folder_id:
         if (top_id := tree.trashed_top(person, folder_id)) is None:
             if _origin(person, folder_id):
-                # The member of a share can restore a folder only as a whole, and so is not shown its contents.
+                # A share member can only restore a folder as a whole, so don't show them its contents.
                 return [], None
             raise NotInTrash(name=folder_id)
         place = Value(tree.visible_path(folder_id))
@@ -172,7 +176,7 @@ def page(
         query = query.where(Entry.trashed_by == tree.without_nul(key_id))
     if after:
         moment, entry_id = after
-        # `trashed_at <= moment` is redundant, but only with it can the database use an index.
+        # `trashed_at <= moment` is redundant, but the database needs it to use an index.
         query = query.where((at <= moment) & ((at < moment) | (Entry.entry_id < entry_id)))
     found = sorted((row for one in sources for row in records(_Row, query.where(one))), key=_position, reverse=True)
     origin = functools.cache(lambda from_id: shared_trash.origin(person, from_id))
@@ -183,7 +187,7 @@ def page(
 
 
 def purge(person: Person, entry_id: str) -> None:
-    """Permanently delete an entry only if it is still in the trash. Raises: NotInTrash, OwnerOnly."""
+    """Permanently delete an entry, but only if it's still in the trash. Raises: NotInTrash, OwnerOnly."""
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
         if _origin(person, entry_id):
@@ -195,11 +199,12 @@ def purge(person: Person, entry_id: str) -> None:
 def restore(
     person: Person, entry_id: str, place: RestoreTarget, limits: Limits, *, along_with: Sequence[Update] = ()
 ) -> str:
-    """Restore an entry from the trash, and return its new path. It may be a part of a deleted folder.
+    """Restore an entry from the trash and return its new path. The entry may be inside a deleted folder.
 
-    Shares of the entry that have not expired work again. Members restore what they deleted themselves. Unless the owner
-    names the folder, the entry does not return to one that has got a link or share since its deletion. It leaves the
-    albums that have got a link since. `along_with` is as in `changes.move`.
+    The entry's unexpired shares start working again. Share members can restore what they deleted themselves. If the
+    original folder has been given a link or share since the deletion, the entry only returns there if the owner
+    specifies that folder. The entry is also removed from albums that have been given a link since then. For
+    `along_with`, see `changes.move`.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
@@ -207,7 +212,7 @@ def restore(
     check_unconfined(person)
     elsewhere = _origin(person, entry_id)
     tree.lock([elsewhere.nearest.owner_id if elsewhere else person.account_id])
-    # The origin is looked up again, because the share may have ended before the lock was taken.
+    # Look up the origin again, because the user may have lost access to the share before the lock was acquired.
     origin = elsewhere and _origin(person, entry_id)
     if not origin and tree.trashed_top(person, entry_id) is None:
         raise NotInTrash(name=entry_id)
@@ -225,8 +230,8 @@ def restore(
     restored = kinds.Restored(path=changes.inside(folder.owner_path, name), entry_id=entry_id)
     changes.record(restored, person, folder.owner_id, path, change=Change("restored", folder.way_to(entry_id, name)))
 
-    # Apps restore entries in any order. One that could not return to its folder is remembered, and moves there if that
-    # folder is restored soon after.
+    # Apps restore entries in any order. If an entry couldn't return to its folder, record that, so it can be moved
+    # there if the folder is restored soon afterwards.
     if is_displaced:
         displaced.remember(person, entry_id, former_folder_id, place.name or entry.name, trashed_at)
     if place.folder_id is None and entry.kind == "folder":
@@ -250,13 +255,13 @@ def continue_moving_followers(limits: Limits, actor_id: str, folder_id: str) -> 
 def restore_since(
     person: Person, since: int, after: tuple[int, str] | None, limit: int, limits: Limits, *, key_id: str = ""
 ) -> tuple[Restored, tuple[int, str] | None]:
-    """Restore a page of the entries that were deleted at `since` or later. `after` and `key_id` are as in `page`.
+    """Restore a page of the entries deleted at or after `since`. For `after` and `key_id`, see `page`.
 
-    The last deletion is undone first, so that a folder is back before the files that were deleted from it.
+    The most recent deletion is undone first, so that a folder is restored before the files that were deleted from it.
 
-    No conflict stops it: an entry whose name is taken gets a number, and one that cannot return to its folder goes to
-    the root folder, or for a member to the nearest folder of the share. The second result is the next `after`, or None
-    at the end.
+    Conflicts are resolved automatically. If an entry's name is taken, a number is added. If it can't return to its
+    folder, it goes to the root folder or, for a share member, to the nearest folder in the share. The second return
+    value is the next `after`, or None at the end.
     """
     tree.lock([person.account_id, *shared_trash.owner_ids(person)])
     listed, last = page(person, after, limit, key_id)
@@ -273,7 +278,7 @@ def restore_since(
             if (entry.parent_id, entry.name) != place:
                 displaced_count += 1
     following = last if last and last[0] >= since else None
-    # The device's deletions are undone now, which may end the warning about its mass change.
+    # The device's deletions have now been undone, which may clear its mass change warning.
     if key_id and following is None:
         mass_changes.recount(person.account_id)
     return Restored(restored, displaced_count, len(recent) - restored), following
@@ -294,7 +299,7 @@ def last_trashed_at(person: Person, if_match: str = "") -> int:
 
 
 def empty(person: Person, until: int, limit: int) -> Emptied:
-    """Permanently delete up to `limit` entries that were moved to the person's trash by the time `until`."""
+    """Permanently delete up to `limit` entries that were moved to the user's trash at or before `until`."""
     check_unconfined(person)
     tree.lock([person.account_id])
     mine = (Entry.account == person.account_id) & (Entry.trashed_at <= until)
@@ -308,12 +313,12 @@ def empty(person: Person, until: int, limit: int) -> Emptied:
 
 
 def due(age_us: int, limit: int) -> list[tuple[str, str]]:
-    """Return entries that have been in the trash for longer than `age_us`, each with its owner's ID."""
+    """Return (entry ID, owner ID) for entries that have been in the trash for longer than `age_us`."""
     return _trashed_before(before=confirmed_now() - age_us, limit=limit)
 
 
 def end(found: Sequence[tuple[str, str]], age_us: int) -> int:
-    """Permanently delete the entries that `due` found, unless they were restored meanwhile. Return their number."""
+    """Permanently delete the entries returned by `due`, unless they've since been restored. Return the count."""
     # The next call of `due` returns the others again.
     found = found[: len(large_deletions.limit_batch([entry_id for entry_id, _ in found]))]
     tree.lock({owner_id for _, owner_id in found})
@@ -338,10 +343,10 @@ def _position(row: _Row) -> tuple[int, str]:
 
 
 def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None], fingerprint: str) -> Trashed | None:
-    """Convert a row of the trash for the person's list. Return None if they may no longer restore it.
+    """Convert a trash row to a list item, or return None if the user can no longer restore the entry.
 
-    An entry in somebody else's trash is one that the person deleted in a share. `origin_of` gives its former folder as
-    the person sees it, or None if they may no longer write there.
+    An entry in someone else's trash is one that the user deleted in a shared folder. `origin_of` returns its original
+    folder as the user sees it, or None if they can no longer write there.
     """
     folder_path = row.folder_path
     owner_email = ""
@@ -366,7 +371,7 @@ def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None], 
 
 
 def _origin(person: Person, entry_id: str) -> Origin | None:
-    """Return where the person deleted an entry of somebody else, if they may still restore it."""
+    """Return where the user deleted someone else's entry from, if they can still restore it."""
     entry = Entry.get_or_none(Entry.entry_id == tree.without_nul(entry_id), shared_trash.deleted_by(person))
     return shared_trash.origin(person, entry.trashed_from_id or "") if entry else None
 
@@ -377,7 +382,7 @@ def check_unconfined(person: Person) -> None:
 
 
 def _trashed_at(entry: Entry) -> int:
-    """Return when an entry went to the trash, alone or with a folder above it."""
+    """Return when an entry was moved to the trash, either directly or along with an ancestor folder."""
     if entry.trashed_at is not None:
         return int(entry.trashed_at)
     top_id, _ = tree.way_from_top(entry.entry_id)[0]
@@ -385,10 +390,12 @@ def _trashed_at(entry: Entry) -> int:
 
 
 def _folder_for(person: Person, entry: Entry, trashed_at: int, place: RestoreTarget, fallback_id: str) -> Reached:
-    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished.
+    """Return the folder to restore an entry into.
 
-    That is the folder that `place` names, or else the one from which the entry was deleted at `trashed_at`. If the
-    entry cannot return there and `place.resolves_conflicts`, it is `fallback_id`, where "" is the root folder.
+    This is the folder specified by `place`, or else the one the entry was deleted from at `trashed_at`. If the entry
+    can't return there and `place.resolves_conflicts` is set, use `fallback_id` ("" means the root folder).
+
+    Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished.
     """
     if place.folder_id is not None:
         folder = tree.reach_folder(person, place.folder_id)
@@ -404,17 +411,20 @@ def _folder_for(person: Person, entry: Entry, trashed_at: int, place: RestoreTar
 
 
 def _former_folder(person: Person, folder_id: str, name: str, trashed_at: int) -> Reached:
-    """Return the folder from which an entry was deleted, if it may return there. Raises: PlaceGone, PlacePublished.
+    """Return the folder an entry was deleted from, if the entry is allowed to return there.
 
-    It may not if the folder is gone, or has come under a link or share since `trashed_at`. Its new audience would
-    otherwise see something that was deleted before they got access.
+    It isn't allowed if the folder is gone, or has become accessible through a link or share since `trashed_at`.
+    Otherwise, the new audience would see something that was deleted before they had access.
+
+    Raises: PlaceGone, PlacePublished.
     """
     try:
         folder = tree.reach_folder(person, folder_id)
     except Missing as error:
         raise PlaceGone(name=name) from error
 
-    # A member has no private place in this drive, and could upload the same file to the folder anyway.
+    # Only check this for the owner. A share member has no private folder in this drive, and could upload the same file
+    # to the folder anyway.
     if folder.is_own and audiences.is_any_newer(audiences.of_entries(folder.path_ids), folder_id, trashed_at):
         raise PlacePublished(name=name)
     return folder
@@ -426,7 +436,7 @@ def _move_followers(person: Person, folder_id: str, limits: Limits) -> None:
 
 
 def _follow(person: Person, follower: DisplacedEntry, limits: Limits) -> None:
-    """Move an entry into its folder, which was restored after it. If that is refused, the entry stays where it is."""
+    """Move a displaced entry back into its newly restored folder. If the move is rejected, leave it alone."""
     # Both calls raise before they change anything.
     with suppress(CloudError):
         _former_folder(person, follower.folder_id, follower.name, follower.trashed_at)

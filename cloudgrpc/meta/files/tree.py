@@ -1,10 +1,8 @@
-"""Look up a file or folder that a client names, with its path and the person's permission. Every access begins here.
-
-An account has one drive, which is the tree of its files and folders. An entry is a file or folder. It is live if it is
+"""Look up the file or folder that a client requests, with its path and the user's permission. All access starts here.
+Each account has one drive: the tree of its files and folders. An entry is a file or folder. An entry is live if it's
 neither in the trash nor permanently deleted.
-
-Every change first locks the drive, so that nothing changes between a check and the change that relies on it. Therefore
-moves create no cycles, nothing is added to a folder that is being deleted, and the quota is exact.
+Every change locks the drive first, so that nothing can happen between a check and the change that relies on it. This
+guarantees that moves can't create cycles, nothing is added to a folder that's being deleted, and the quota is exact.
 """
 
 from __future__ import annotations
@@ -40,12 +38,12 @@ if TYPE_CHECKING:
 
 IDS_PER_STATEMENT = 500
 
-# This is more than any `max_depth`. It ends the recursion if damaged rows form a cycle.
+# Greater than any `max_depth`. Stops the recursion if corrupt rows form a cycle.
 MAX_STEPS = 1000
 
 
 class Person(Protocol):
-    """The signed-in person, with the attributes that are needed to check access."""
+    """The signed-in user, with the attributes needed to check access."""
 
     @property
     def account_id(self) -> str: ...
@@ -58,14 +56,14 @@ class Person(Protocol):
 
 
 def is_confined(person: Person) -> bool:
-    """Return whether the person calls with an access key for one folder, which opens neither trash nor shares."""
+    """Return whether the user's access key is restricted to one folder, with no access to trash or shares."""
     return person.key is not None and person.key.is_confined
 
 
 def keeps_no_past(person: Person, owner_id: str) -> bool:
-    """Return whether what the person deletes or replaces in a drive is deleted permanently.
+    """Return whether anything the user deletes or replaces in a drive is deleted permanently.
 
-    A key for backups does that, but only in its owner's drive.
+    This is true for a backup key, but only in its owner's drive.
     """
     return person.key is not None and person.key.is_for_backups and person.account_id == owner_id
 
@@ -75,29 +73,29 @@ def key_id_of(person: Person) -> str:
 
 
 def shell_id_of(person: Person) -> str:
-    """Return the ID of the person's session if the shell or the library has opened it, and otherwise ""."""
+    """Return the user's session ID if the session was opened by the shell or the library, or "" otherwise."""
     # Only a `Caller` and an upload can have a session.
     return getattr(person, "shell_id", "")
 
 
 def device_id_of(person: Person) -> str:
-    """Return the ID of the access key or shell with which a program acts for the person, or "" for the page."""
+    """Return the ID of the access key or shell session that a program is using, or "" for the web app."""
     return key_id_of(person) or shell_id_of(person)
 
 
 @dataclass(frozen=True)
 class Limits:
-    """The limits of a drive: the number of folders above an entry, and the bytes of a path from the root folder."""
+    """A drive's limits: the number of folders above an entry, and the length in bytes of a path from the root."""
 
     max_depth: int
     max_path_bytes: int
-    # Each file keeps this many versions.
+    # The number of versions to keep per file.
     keep_versions: int = 10
 
 
 @dataclass(frozen=True)
 class Reached:
-    """A live entry, and the person's permission for it. Times are microseconds since 1970."""
+    """A live entry, and the user's permission for it. Times are microseconds since 1970."""
 
     entry_id: str
     kind: str
@@ -108,20 +106,20 @@ class Reached:
     version_id: str | None
     created_at: int
     modified_at: int
-    # The permission is "own", "write" or "read".
+    # "own", "write" or "read".
     permission: str
-    # This share gives the permission. It is "" for the person's own entries.
+    # The share that grants the permission, or "" for the user's own entries.
     share_id: str
-    # The entry is the root folder or the shared entry itself, which the person cannot move.
+    # Whether this is the root folder or the shared entry itself, neither of which the user can move.
     is_top: bool
-    # These are the names on the path from the owner's root folder.
+    # The path components, starting from the owner's root folder.
     owner_names: tuple[str, ...]
-    # This many of those names lie above the shared entry, and the person may not see them.
+    # The number of leading `owner_names` that are above the shared entry, and so hidden from the user.
     hidden: int
     is_key_read_only: bool = False
-    # That share has this name in the person's paths.
+    # The share's name as it appears in the user's paths.
     share_name: str = ""
-    # These are the IDs of the entries on that path, ending with this entry.
+    # The IDs of the entries along the owner's path, ending with this entry.
     path_ids: tuple[str, ...] = ()
 
     @property
@@ -129,12 +127,12 @@ class Reached:
         return tuple(zip(self.path_ids, self.owner_names, strict=True))
 
     def way_to(self, entry_id: str, name: str) -> Way:
-        """Return the way to an entry in this folder."""
+        """Return the (ID, name) pairs along the path to a child of this folder."""
         return *self.way, (entry_id, name)
 
     @property
     def path(self) -> str:
-        """Return the path as the person sees it. It begins at their root folder, or at the entry shared with them."""
+        """The path as the user sees it, starting at their root folder or at the entry shared with them."""
         return "/" + "/".join(self.owner_names[self.hidden :])
 
     @property
@@ -143,19 +141,19 @@ class Reached:
 
     @property
     def seen_path(self) -> str:
-        """Return the path that the shell accepts: `path`, or "shared:OWNER/SHARE/…" in somebody else's drive."""
+        """The path in the form the shell accepts: `path`, or "shared:OWNER/SHARE/..." in someone else's drive."""
         if self.is_own:
             return self.path
         return "/".join([f"shared:{self.owner_email}", self.share_name, *self.owner_names[self.hidden + 1 :]])
 
     @property
     def depth(self) -> int:
-        """Return the number of folders above the entry in its owner's drive. It is 0 for the root folder."""
+        """The number of folders above the entry in its owner's drive. 0 for the root folder."""
         return len(self.owner_names)
 
     @property
     def path_bytes(self) -> int:
-        """Return the length in bytes of the path from the owner's root folder."""
+        """The length in bytes of the path from the owner's root folder."""
         return sum(map(path_bytes, self.owner_names))
 
     @property
@@ -167,7 +165,7 @@ class Reached:
         return self.permission == "own"
 
     def check_writable(self) -> Reached:
-        """Check that the person may write to the entry. Raises: AccessKeyReadOnly, ReadOnlyShare."""
+        """Check that the user can write to the entry. Raises: AccessKeyReadOnly, ReadOnlyShare."""
         if self.is_key_read_only:
             raise AccessKeyReadOnly
         if self.permission == "read":
@@ -175,10 +173,10 @@ class Reached:
         return self
 
     def check_movable(self, field: str) -> Reached:
-        """Check that the person may move, rename or delete the entry.
+        """Check that the user can move, rename or delete the entry.
 
-        Raises: ReadOnlyShare, InvalidField for a root folder, OwnerOnly for the shared entry itself. Only its contents
-        are shared, not the folder that contains it.
+        Raises: ReadOnlyShare; InvalidField for a root folder; OwnerOnly for the shared entry itself, because only its
+        contents are shared, not its parent folder.
         """
         if self.is_top and self.is_own:
             raise InvalidField(field=field, reason="is the root folder, which can't be moved, renamed or deleted")
@@ -187,7 +185,7 @@ class Reached:
         return self
 
     def check_own(self) -> Reached:
-        """Check that the entry is in the person's own drive. Raises: OwnerOnly."""
+        """Check that the entry is in the user's own drive. Raises: OwnerOnly."""
         if not self.is_own:
             raise OwnerOnly(name=self.name)
         return self
@@ -208,7 +206,7 @@ CHILD_COLUMNS = Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.
 
 @dataclass(slots=True)
 class _Step:
-    """An entry on the way up to its root folder, with its owner and the person's share of it."""
+    """One entry in the chain up to the root folder, with its owner and any share that gives the user access."""
 
     entry_id: str
     kind: str
@@ -221,7 +219,7 @@ class _Step:
     account_id: str
     email: str
     root_id: str
-    # The account was closed or disabled at this time.
+    # When the account was closed or disabled.
     blocked_at: int | None
     share_id: str | None
     permission: str | None
@@ -229,14 +227,14 @@ class _Step:
 
 
 def entries_of(found: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
-    """Return a query for `columns` of the entries whose column `by` has an `entry_id` of the recursive CTE `found`."""
-    # CROSS JOIN makes SQLite begin with the CTE. SQLite 3.54 would otherwise read the whole table of entries.
+    """Select `columns` from the entries whose `by` column matches an `entry_id` in the recursive CTE `found`."""
+    # CROSS JOIN makes SQLite start with the CTE. Without it, SQLite 3.54 would scan the whole entry table.
     joined = Join(found, Entry, JOIN.CROSS)
     return Entry.select(*columns).from_(joined).where(by == found.c.entry_id).with_cte(found)
 
 
 def _chain(entry_id: str) -> Any:
-    """Return a recursive SQL expression (CTE) with the entry and all folders above it. `step` is 0 for the entry."""
+    """Return a recursive CTE of the entry and all its ancestors. `step` is 0 for the entry itself."""
     first = Entry.select(Entry.entry_id, Entry.parent, Value(0)).where(Entry.entry_id == entry_id)
     chain = first.cte("chain", recursive=True, columns=("entry_id", "parent_id", "step"))
     above = Entry.alias()
@@ -250,7 +248,7 @@ def _chain(entry_id: str) -> Any:
 
 @prepared.rows(_Step)
 def _reach(entry_id: str, email: str, moment: int) -> Any:
-    """Return an entry and the folders above it, the entry first, each with its active share with `email`, if any."""
+    """Return an entry followed by its ancestors, each joined to its active share with `email`, if any."""
     chain = _chain(entry_id)
     shared = (
         (Share.entry == Entry.entry_id)
@@ -286,7 +284,7 @@ def _reach(entry_id: str, email: str, moment: int) -> Any:
 
 @prepared.row(tuple[int | None])
 def _purged(entry_id: str) -> Any:
-    """Return the time when the topmost entry above this one was permanently deleted."""
+    """Return when the topmost entry in this entry's ancestor chain was permanently deleted."""
     chain = _chain(entry_id)
     return entries_of(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
@@ -298,29 +296,31 @@ def _lock(account_id: str) -> Any:
 
 @prepared.row(Child)
 def _child(parent_id: str, name_key: str) -> Any:
-    # The condition on trashed_at is redundant, because only entries without a parent have it set. But it makes SQLite
-    # use the index of live names. Otherwise SQLite would read the whole folder.
+    # The `trashed_at` condition is redundant, because it's only set on entries without a parent. However, it makes
+    # SQLite use the index on live names instead of scanning the whole folder.
     is_it = (Entry.parent == parent_id) & (Entry.name_key == name_key) & Entry.trashed_at.is_null()
     return Entry.select(*CHILD_COLUMNS).where(is_it)
 
 
 def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
-    """Return a live entry that the person owns or that is shared with them. The ID "" is their root folder.
+    """Return a live entry that the user owns or that is shared with them. The ID "" means their root folder.
 
-    `what` is the word for the entry in the error. Raises: Missing, also if the entry is in the trash, is not shared
-    with the person, or belongs to somebody else's closed or disabled account.
+    `what` is the noun used for the entry in the error message.
+
+    Raises: Missing, including when the entry is in the trash, isn't shared with the user, or belongs to someone else's
+    closed or disabled account.
     """
     chain = _reach(entry_id=without_nul(entry_id or person.root_id), email=person.email, moment=now())
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
-    # The chain leads from the entry upwards. `top` is the index of the person's root folder or of the shared entry in
-    # it. The names above that are `hidden` from the person.
+    # The chain runs from the entry upwards. `top` is the index in the chain of the user's root folder or the shared
+    # entry. The names above that are `hidden` from the user.
     permission, share, top = _best_permission(person, entry.account_id, chain)
     if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
-    # The root folder is left out, because it has no name.
+    # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]
     return Reached(
         entry_id=entry.entry_id,
@@ -344,9 +344,9 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
 
 
 def trashed_top(person: Person, entry_id: str) -> str | None:
-    """Return the ID of the entry that the person moved to the trash, either this one or a folder above it.
+    """Return the ID of the entry that was moved to the trash: either this entry or one of its ancestors.
 
-    Return None if the entry is not in the person's trash.
+    Return None if the entry isn't in the user's trash.
     """
     chain = _reach(entry_id=without_nul(entry_id), email="", moment=0)
     if not chain or chain[0].account_id != person.account_id or is_confined(person):
@@ -356,14 +356,15 @@ def trashed_top(person: Person, entry_id: str) -> str | None:
 
 
 def way_from_top(entry_id: str) -> Way:
-    """Return the way to an entry, beginning with the topmost one above it. It is empty if the entry does not exist."""
+    """Return the (ID, name) pairs from an entry's topmost ancestor down to it, or () if it doesn't exist."""
     return tuple((row.entry_id, row.name) for row in reversed(_reach(entry_id, email="", moment=0)))
 
 
 def visible_path(entry_id: str) -> str:
-    """Return the path of an entry in its owner's drive. For a deleted entry, return the path that it had before.
+    """Return an entry's path in its owner's drive. For a deleted entry, return the path it used to have.
 
-    Only the owner may see this path. Parts that are no longer known are missing, but never the entry's name.
+    Only the owner may see this path. Components that are no longer known are omitted, but the entry's own name is
+    always included.
     """
     chain = _reach(entry_id, email="", moment=0)
     top_id = chain[-1].entry_id
@@ -376,7 +377,7 @@ def visible_path(entry_id: str) -> str:
 
 
 def reach_folder(person: Person, folder_id: str) -> Reached:
-    """Return a folder as `reach` does. Raises: Missing, also for a file."""
+    """Look up a folder in the same way as `reach`. Raises: Missing, including when the entry is a file."""
     reached = reach(person, folder_id, "Folder")
     if not reached.is_folder:
         raise Missing(what=f"Folder {folder_id}")
@@ -384,7 +385,7 @@ def reach_folder(person: Person, folder_id: str) -> Reached:
 
 
 def reach_file(person: Person, file_id: str) -> Reached:
-    """Return a file as `reach` does. Raises: Missing, also for a folder."""
+    """Look up a file in the same way as `reach`. Raises: Missing, including when the entry is a folder."""
     reached = reach(person, file_id)
     if reached.is_folder:
         raise Missing(what=f"File {file_id}")
@@ -392,9 +393,9 @@ def reach_file(person: Person, file_id: str) -> Reached:
 
 
 def lock(account_ids: Iterable[str]) -> None:
-    """Lock the drives of these accounts until the transaction ends. The order is always the same, to avoid deadlocks.
+    """Lock these accounts' drives until the transaction ends, always in the same order to avoid deadlocks.
 
-    SQLite needs no locks, because it has only one writer at a time.
+    SQLite doesn't need locks, because it only allows one writer at a time.
     """
     if is_postgres():
         for account_id in sorted(set(account_ids)):
@@ -402,12 +403,12 @@ def lock(account_ids: Iterable[str]) -> None:
 
 
 def live_child(parent_id: str, name: str) -> Child | None:
-    """Return the entry of this name in a live folder, or None."""
+    """Return the child of a live folder that has this name, or None."""
     return _child(parent_id, name_key=paths.name_key(name))
 
 
 def own_child(folder: Reached, name: str) -> Reached | None:
-    """Return an entry of one of the person's own folders as `reach` does, without walking up the tree again."""
+    """Look up a child of one of the user's own folders like `reach`, without walking up the tree again."""
     child = live_child(folder.entry_id, name)
     if child is None:
         return None
@@ -432,19 +433,19 @@ def own_child(folder: Reached, name: str) -> Reached | None:
 
 
 def check_free(folder: Reached, name: str) -> None:
-    """Check that no entry of the folder has this name. Raises: NameTaken."""
+    """Check that the name isn't already used in the folder. Raises: NameTaken."""
     if live_child(folder.entry_id, name):
         raise NameTaken(name=name)
 
 
 def check_place(folder: Reached, name: str, limits: Limits, height: int = 0, longest: int = 0) -> None:
-    """Check that an entry of this name would not be too deep in the folder, and its path not too long.
+    """Check that an entry with this name in the folder wouldn't exceed the depth or path length limit.
 
-    `height` and `longest` describe the contents of the entry, see `extent_below`.
+    `height` and `longest` describe the entry's contents; see `extent_below`.
 
     Raises: TooDeep, PathTooLong.
     """
-    # This many folders lie above the deepest entry.
+    # The number of folders above the deepest entry.
     depth = folder.depth + height
     if depth > limits.max_depth:
         raise TooDeep(name=name, depth=depth, most=limits.max_depth)
@@ -459,9 +460,9 @@ def path_bytes(name: str) -> int:
 
 
 def below(tops: Any) -> Any:
-    """Return a recursive SQL expression (CTE) with the entries that match the condition `tops`, and their contents.
+    """Return a recursive CTE of the entries that match the condition `tops`, and all their descendants.
 
-    Its columns are entry_id, top_id (the entry that matched `tops`), kind and step (levels below that entry).
+    The columns are entry_id, top_id (the entry that matched `tops`), kind and step (the depth below that entry).
     """
     first = Entry.select(Entry.entry_id, Entry.entry_id, Entry.kind, Value(0)).where(tops)
     found = first.cte("below", recursive=True, columns=("entry_id", "top_id", "kind", "step"))
@@ -475,7 +476,7 @@ def below(tops: Any) -> Any:
 
 
 def count_below(folder_ids: Sequence[str], limit: int) -> int:
-    """Return how many entries are below these folders, but stop counting after `limit`."""
+    """Count the descendants of these folders, stopping once the count exceeds `limit`."""
     return sum(_count_contents(folder_ids, limit + 1))
 
 
@@ -492,7 +493,7 @@ def _count_contents(ids: Sequence[str], limit: int) -> Any:
 
 
 def extent_below(entry_id: str) -> tuple[int, int]:
-    """Return the number of levels below an entry, and the bytes of the longest path below it."""
+    """Return the number of levels under an entry, and the length in bytes of the longest path under it."""
     folders = folders_below(Entry.entry_id == entry_id)
     length = folders.c.length + text_bytes(Entry.name) + 1
     query = entries_of(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
@@ -501,9 +502,10 @@ def extent_below(entry_id: str) -> tuple[int, int]:
 
 
 def bytes_below(tops: Any) -> dict[str, int]:
-    """Return for each entry that matches the condition `tops` the quota that the file versions in it use.
+    """Return the quota used by the file versions in each entry that matches the condition `tops`.
 
-    The result has the entries' IDs as keys. Entries without files may be missing. Copies on several nodes count once.
+    The result is keyed by entry ID. Entries that contain no files may be omitted. Data replicated on several nodes is
+    counted once.
     """
     size = fn.SUM(Version.size_bytes)
     themselves = Version.select(Version.entry, size).join(Entry).where(tops & ~Version.is_extra).group_by(Version.entry)
@@ -518,9 +520,9 @@ def bytes_below(tops: Any) -> dict[str, int]:
 
 
 def folders_below(tops: Any) -> Any:
-    """Return an SQL expression like that of `below`, but only with folders. This is faster, because folders are few.
+    """Return a CTE like `below`, but with only folders. This is faster, because there are few folders.
 
-    Its columns are entry_id, top_id, step and length (bytes of the path below the top).
+    The columns are entry_id, top_id, step and length (the length in bytes of the path below the top entry).
     """
     first = Entry.select(Entry.entry_id, Entry.entry_id, Value(0), Value(0)).where(tops & (Entry.kind == "folder"))
     found = first.cte("folders", recursive=True, columns=("entry_id", "top_id", "step", "length"))
@@ -535,8 +537,8 @@ def folders_below(tops: Any) -> Any:
 
 
 def only_live(query: Any, owner_id: str, root_id: str) -> Any:
-    """Confine a query for the entries of one drive to the live ones. For that, it reads only the deleted folders."""
-    # The concatenation makes an expression of the column, so that the database uses no index for it.
+    """Restrict a query on one drive's entries to live entries. This only has to read the deleted folders."""
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
     parent = Entry.parent.concat("")
     is_deleted = (Entry.account == owner_id) & Entry.parent.is_null() & (Entry.entry_id != root_id)
     folders = folders_below(is_deleted)
@@ -544,19 +546,19 @@ def only_live(query: Any, owner_id: str, root_id: str) -> Any:
 
 
 def text_bytes(text: Any) -> Any:
-    """Return the SQL for the length of a text in bytes of UTF-8, not characters."""
+    """Return the SQL expression for a string's length in UTF-8 bytes rather than characters."""
     return fn.OCTET_LENGTH(text) if is_postgres() else fn.LENGTH(text.cast("BLOB"))
 
 
 def is_within(entry_id: str, folder_id: str) -> bool:
-    """Return whether the folder is the entry itself, or is anywhere below it."""
+    """Return whether `folder_id` is `entry_id` itself or one of its descendants."""
     return any(row.entry_id == entry_id for row in _reach(entry_id=folder_id, email="", moment=0))
 
 
 def is_kept(entry_id: str) -> bool:
     """Return whether the entry still exists, either live or in the trash.
 
-    It does not if it was permanently deleted, alone or with a folder above it.
+    Return False if the entry or one of its ancestors was permanently deleted.
     """
     return _purged(entry_id) == (None,)
 
@@ -568,21 +570,22 @@ def batches(ids: Sequence[str]) -> Iterator[list[str]]:
 
 
 def without_nul(entry_id: str) -> str:
-    """Replace NUL characters in an ID from a client, because PostgreSQL refuses them. No stored ID contains any."""
+    """Replace NUL characters in a client-supplied ID, as PostgreSQL rejects them. Stored IDs have none."""
     return entry_id.replace("\0", "?")
 
 
 def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> tuple[str, str, int]:
-    """Return the person's best permission for an entry, the share that gives it, and the level of the shared entry.
+    """Return the user's best permission for an entry, the share that grants it, and the shared entry's level.
 
-    `chain` has the entry and the folders above it. The level is the number of steps from the entry up to the shared
-    entry, or to the person's own root folder. The permission is "" if the person has no access. A link's visitor has
-    the owner's account ID, but no address.
+    `chain` contains the entry and its ancestors. The level is the number of steps from the entry up to the shared
+    entry, or to the user's own root folder. The permission is "" if the user has no access. A link visitor has the
+    owner's account ID but no email address.
     """
     if owner_id == person.account_id:
-        # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.
+        # For a link visitor or a folder-restricted key, the linked entry or folder is the root, and nothing outside it
+        # is accessible.
         tops = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
-        # A visitor's root may be an album, whose members the visitor reaches.
+        # A visitor's root may be an album, in which case they can access the album's members.
         if not tops and not person.email:
             is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
@@ -591,7 +594,7 @@ def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> t
     shares = [(row.permission == "write", step, row.share_id) for step, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(person):
         return "", "", 0
-    # Prefer a share that allows writing. Among equal shares, prefer the one highest in the tree, because the person
-    # then sees the longest path.
+    # Prefer a share with write access. Break ties with the share highest in the tree, so that the user sees the longest
+    # path.
     is_write, step, share_id = max(shares)
     return ("write" if is_write else "read"), share_id, step

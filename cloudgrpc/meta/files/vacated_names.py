@@ -1,4 +1,4 @@
-"""Remember for a moment which file had a name, after an access key deleted or moved it."""
+"""Briefly remember which file had a name after an access key deleted or moved that file."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def add(person: Person, file_id: str, folder_id: str, name: str) -> None:
-    """Note that a file has left a name. If another key or a session took it, its earlier names no longer count."""
+    """Record that a file has vacated a name.
+
+    If a different key or a session moved or deleted the file, the names it vacated earlier are forgotten.
+    """
     place = folder_id, name_key(name), tree.key_id_of(person)
     _clear(file_id, now() - MAX_WAIT_US, *place)
     if person.key:
@@ -24,12 +27,12 @@ def add(person: Person, file_id: str, folder_id: str, name: str) -> None:
 
 
 def find(person: Person, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
-    """Return the ID of the file that the person's key took from this name just before `filled_at`, and `is_retry`."""
+    """Return (file ID, `is_retry`) if the user's key vacated this name just before `filled_at`, or None."""
     return _find(folder_id, name_key(name), tree.key_id_of(person), *moment_before(filled_at, now()))
 
 
 def has_any(key_id: str, filled_at: int) -> bool:
-    """Return whether `find` could return anything for a key, at `filled_at` or later."""
+    """Return whether `find` could return a result for this key at `filled_at` or later."""
     return _has_recent(key_id, *moment_before(filled_at, now()))
 
 
@@ -39,10 +42,10 @@ def set_successor(folder_id: str, name: str, file_id: str) -> None:
 
 
 def successor(person: Person, file_id: str) -> str:
-    """Return the ID of the file that the person's key has just put at this file's earlier name, or else "".
+    """Return the ID of the file that the user's key has just put at this file's previous name, or "".
 
-    An editor renames a document as its backup, writes the successor, and deletes the backup. `saves.delete` uses this
-    to recognise that last step. The successor counts only while it still has that name.
+    An editor renames a document to make a backup, writes the successor, and then deletes the backup. `saves.delete`
+    uses this function to recognise that last step. The successor only counts as long as it still has that name.
     """
     found = _succeeded(file_id, tree.key_id_of(person), *moment_before(now(), now(), MOMENT_US))
     for folder_id, name, successor_id in found:

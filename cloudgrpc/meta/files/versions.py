@@ -1,4 +1,4 @@
-"""List, restore and delete the versions of files, and limit their number."""
+"""List, restore and delete file versions, and enforce the version limit."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ class Content:
     mime_type: str
     digest: str
     created_at: int
-    # This is an e-mail address, or "" if it is not known. `authors.visible_address` decides what appears here.
+    # The author's email address, or "" if unknown. `authors.visible_address` decides what is shown here.
     made_by: str
     is_newest: bool
     attributes: Attributes = NO_ATTRIBUTES
     is_extra: bool = False
-    # A link or share of the file has never shown this version, and would once it is restored. Only the owner is told.
+    # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
     is_unpublished: bool = False
     change_token: str = ""
 
@@ -78,13 +78,13 @@ def newest_number(file_id: str) -> Any:
 
 
 def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[list[Content], int | None]:
-    """Return up to `limit` versions of a live file that the person may see, the newest first.
+    """Return up to `limit` of a live file's versions that the user is allowed to see, newest first.
 
-    Their numbers are below `before`, unless that is None. The second value is the `before` of the next page, or None at
-    the end.
+    If `before` isn't None, only versions with lower numbers are returned. The second return value is the `before` for
+    the next page, or None at the end.
 
-    A member of a share does not see the versions that were replaced before the file was shared with them. For the
-    owner, `is_unpublished` marks those that a link or share would show for the first time if they were restored.
+    A share member doesn't see versions that were replaced before the file was shared with them. For the owner,
+    `is_unpublished` marks the versions that a link or share would show for the first time if they were restored.
 
     Raises: Missing.
     """
@@ -116,10 +116,10 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
 
 
 def restore(person: Person, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
-    """Add a new version with the content of an older one. Return the new version's number.
+    """Add a new version with the content of a previous version, and return the new version's number.
 
-    If the newest version already has that content, return its number and change nothing. A client can therefore repeat
-    the call after a lost reply.
+    If the newest version already has that content, return its number without changing anything. This lets a client
+    safely retry after a lost response.
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, QuotaExceeded.
     """
@@ -129,7 +129,8 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     newest = Version.get_by_id(file.version_id)
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
-    # A file may have `keep` versions, so the new one may push out old ones. The quota counts on their bytes.
+    # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
+    # into account.
     freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
     quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed, file_id=file.entry_id)
@@ -137,8 +138,8 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=added)
     record(restored, person, file.owner_id, file.seen_path, change=Change("changed", file.way))
     prune(file.owner_id, file.entry_id, file.owner_path, added, limit_for(person, file.owner_id, keep))
-    # The owner may exceed the quota if older versions of this file, or with `auto_free` the drive's oldest trash and
-    # versions, can be deleted to make up for it.
+    # The owner may exceed the quota if the excess can be freed by deleting this file's previous versions or, with
+    # `auto_free`, the drive's oldest trash and versions.
     if is_overdrawn:
         auto_free.make_way(file.owner_id, file.entry_id)
     auto_free.repay(person, file.owner_id, file.owner_path)
@@ -148,9 +149,9 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
 def prepare_rewind(
     owner: Person, file_id: str, version_id: str, began_at: int, *, may_be_unseen: bool
 ) -> RewindVersion:
-    """Return the update that makes a previous version the newest again, for a rewind that began at `began_at`.
+    """Return the update that makes a previous version the newest again, for a rewind begun at `began_at`.
 
-    Unlike `restore`, it adds no version and pushes none out, because a rewind must need no storage.
+    Unlike `restore`, this doesn't add a version or push any out, because a rewind must not need additional storage.
 
     Raises: Missing, unless it's a previous version of a file that still exists.
     """
@@ -261,11 +262,11 @@ def add(
     source: Reached | None = None,
     is_foreign: bool = False,
 ) -> int:
-    """Add a version to a file, and return its number. Its content is that of the version `like_id` of any file.
+    """Add a version with the content of version `like_id`, which can be of any file. Return its number.
 
-    The caller must have locked the drives of both files and charged the quota. `wrapped_key` is the content's data key,
-    wrapped with the key of the file's owner. `source` is the file that is being copied, or None if `like_id` is one of
-    this file's own versions.
+    The caller must hold the locks on both files' drives, and must have charged the quota. `wrapped_key` is the
+    content's data key, wrapped with the file owner's key. `source` is the file being copied, or None if `like_id` is
+    one of this file's own versions.
     """
     number = int(Version.select(fn.COALESCE(fn.MAX(Version.number), 0)).where(Version.entry == file_id).scalar()) + 1
     version_id = new_id()
@@ -281,22 +282,23 @@ def add(
 
 
 def inherit_mode(version: Version, earlier: Version) -> None:
-    """Give a version the mode that it inherits from the one before. The caller saves it."""
+    """Copy the previous version's mode to `version` if it should be inherited. The caller must save it."""
     if saves.inherits_mode(version.mode, version.link_target, earlier.link_target):
         version.mode = earlier.mode
         version.is_foreign = earlier.is_foreign
 
 
 def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
-    """Limit a file to `keep` versions that count in the quota. Return how many versions were deleted.
+    """Limit a file to `keep` versions that count towards the quota. Return how many versions were deleted.
 
-    Of the surplus versions, the last of some days and weeks stay as extra versions outside the quota, and the others
-    are deleted. The owner's newest version stays, as do those that a hold protects for a rewind.
+    Among the surplus versions, the last one from certain days and weeks is kept as an extra version outside the quota,
+    and the rest are deleted. The owner's newest version is always kept, as are versions that a hold protects for a
+    rewind.
 
-    The caller must have locked the drive. `newest` is the number of the newest version, and `path` is the file's path
-    in the owner's drive.
+    The caller must hold the drive lock. `newest` is the newest version's number, and `path` is the file's path in the
+    owner's drive.
     """
-    # Numbers start at 1, so the file has at most `keep` versions.
+    # Version numbers start at 1, so in this case the file has at most `keep` versions.
     if newest <= keep:
         return 0
     extra, old = retention.thin(_newest_first(owner_id, file_id), keep, holds.held_moments(owner_id))
@@ -313,7 +315,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
 
 
 def freed_by_next(owner_id: str, file_id: str, person: Person, keep: int) -> int:
-    """Return the bytes that `prune` will free if the person adds a version now."""
+    """Return the number of bytes that `prune` will free if the user adds a version now."""
     found = _newest_first(owner_id, file_id)
     keep = limit_for(person, owner_id, keep)
     if len(found) < keep:
@@ -323,24 +325,25 @@ def freed_by_next(owner_id: str, file_id: str, person: Person, keep: int) -> int
 
 
 def limit_for(person: Person, owner_id: str, keep: int) -> int:
-    """Return how many versions a file of this owner keeps when the person adds one."""
+    """Return the version limit that applies when the user adds a version to one of this owner's files."""
     return 1 if tree.keeps_no_past(person, owner_id) else keep
 
 
 @prepared.rows(StoredVersion)
 def _newest_first(owner_id: str, file_id: str) -> Any:
     email = Account.select(Account.email).where(Account.account_id == owner_id)
-    # "" is in old versions, when only owners could write.
+    # `made_by` is "" for old versions, which date from when only owners could write.
     is_by_owner = ((Version.made_by == "") | Version.made_by.in_(email)).alias("is_by_owner")
     query = Version.select(Version.version_id, Version.size_bytes, Version.created_at, is_by_owner, Version.is_extra)
     return query.where(Version.entry == file_id).order_by(Version.number.desc())
 
 
 def overfull(after: str, keep: int, limit: int) -> tuple[list[tuple[str, str]], str]:
-    """Examine the files after an ID that have the next `limit` versions.
+    """Scan the next `limit` versions, starting after the file ID `after`, for files over the version limit.
 
-    Return those with more than `keep` versions, each with its owner's ID, and where to go on ("" at the end). `prune`
-    may delete nothing from some of them, because it keeps extra versions and the owner's newest one.
+    Return (file ID, owner ID) for each file with more than `keep` versions, and the next `after` ("" at the end).
+    `prune` may not delete anything from some of these files, because it keeps extra versions and the owner's newest
+    version.
     """
     ids = _next_files(after, limit)
     if not ids:
@@ -350,22 +353,22 @@ def overfull(after: str, keep: int, limit: int) -> tuple[list[tuple[str, str]], 
 
 
 def prune_overfull(found: Sequence[tuple[str, str]], keep: int) -> int:
-    """Call `prune` for the files that `overfull` found. Return how many versions were deleted."""
+    """Call `prune` on the files returned by `overfull`. Return how many versions were deleted."""
     tree.lock({owner_id for _, owner_id in found})
     pruned = 0
     for file_id, owner_id in found:
         if tree.is_kept(file_id):
-            # `keep + 1` stands in for the newest number, so that `prune` does not take its shortcut.
+            # Pass `keep + 1` as the newest version number, so that `prune` doesn't return early.
             pruned += prune(owner_id, file_id, tree.visible_path(file_id), keep + 1, keep)
     return pruned
 
 
 @prepared.rows(str)
 def short_of_storage() -> Any:
-    """Return the accounts whose extra versions do not fit into the free part of their quota."""
+    """Return the accounts whose extra versions don't fit in their unused quota."""
     return (
         Version.select(Account.account_id)
-        # CROSS JOIN makes SQLite begin with the index of extra versions.
+        # CROSS JOIN makes SQLite start with the index on extra versions.
         .join(Entry, JOIN.CROSS)
         .join(Account, JOIN.CROSS)
         .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == Account.account_id)
@@ -375,7 +378,10 @@ def short_of_storage() -> Any:
 
 
 def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
-    """Find up to `limit` of all drives' oldest extra versions, until they hold `needed_bytes`. Sum them up by owner."""
+    """Sum the sizes of the oldest extra versions across all drives, by owner.
+
+    Stop after `limit` versions, or once the total reaches `needed_bytes`.
+    """
     sizes = Counter[str]()
     for owner_id, size in _all_extra(limit) if needed_bytes else ():
         if sizes.total() < needed_bytes:
@@ -384,10 +390,11 @@ def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
 
 
 def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
-    """Delete up to `limit` of a drive's oldest extra versions, and return their number.
+    """Delete up to `limit` of a drive's oldest extra versions, and return how many were deleted.
 
-    Extra versions are the daily and weekly ones beyond the limit on versions. They do not count in the quota, and may
-    use only its free part. This stops when at least `min_bytes` are gone and the others fit into that part.
+    Extra versions are the daily and weekly versions kept beyond the version limit. They don't count towards the quota,
+    and may only occupy its unused part. Deletion stops once at least `min_bytes` have been freed and the remaining
+    extra versions fit in the unused quota.
     """
     tree.lock([owner_id])
     found = _extra(owner_id)
@@ -398,7 +405,7 @@ def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
         if excess <= 0 or dropped == limit:
             break
         excess -= size
-        # The rows of a permanently deleted file belong to the sweep.
+        # Leave the rows of a permanently deleted file to the sweep.
         if not tree.is_kept(file_id):
             continue
         discard(owner_id, [version_id])
@@ -409,7 +416,7 @@ def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
 
 
 def _reach_to_change(person: Person, file_id: str) -> Reached:
-    """Lock the drive that contains a file, and return the file's present state. Raises: Missing, also for a folder."""
+    """Lock a file's drive and return the file's current state. Raises: Missing, including for a folder."""
     file = reach_to_change(person, file_id)
     if file.is_folder:
         raise Missing(what=f"File {file_id}")
@@ -421,10 +428,10 @@ def _version_token(version: Version, file: Reached) -> str:
 
 
 def _unpublished_numbers(file: Reached) -> set[int]:
-    """Return the numbers of the versions that were replaced before one of the file's audiences could open it.
+    """Return the numbers of the versions that were replaced before one of the file's audiences had access.
 
-    An audience is the people with one share or link. Restoring such a version would show it to them for the first time,
-    so the owner's list of versions marks it.
+    An audience is the set of people who have access through one share or link. Restoring such a version would reveal it
+    to them for the first time, so it's flagged in the owner's version list.
     """
     its_audiences = audiences.of_entries(file.path_ids)
     if not its_audiences:
@@ -438,7 +445,7 @@ def _unpublished_numbers(file: Reached) -> set[int]:
 
 
 def _has_same_content(one: Version, other: Version, owners_key: str, person: Person) -> bool:
-    """Return whether two versions of the same owner are known to have equal contents and attributes."""
+    """Return whether two versions with the same owner are known to have the same content and attributes."""
     if one.mime_type != other.mime_type or _attributes(one) != _attributes(other):
         return False
     return digests.have_same_bytes(one, other, owners_key, person)
@@ -463,8 +470,8 @@ def _older(file_id: str, version_id: str) -> Any:
 
 @prepared.rows(tuple[str, str | None])
 def _overfull(after: str, last: str, keep: int) -> Any:
-    """Return the files with more than `keep` versions in a range of IDs. The owner's ID is None for a purged file."""
-    # With a join, PostgreSQL may read all entries.
+    """Return the files in an ID range with more than `keep` versions. The owner ID is None for purged files."""
+    # Use a subquery, because with a join PostgreSQL might scan all entries.
     owner = Entry.select(Entry.account).where(Entry.entry_id == Version.entry, Entry.purged_at.is_null())
     return (
         Version.select(Version.entry, owner)

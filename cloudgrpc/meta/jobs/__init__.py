@@ -1,1 +1,1 @@
-"""The queue of background jobs."""
+"""The background job queue."""

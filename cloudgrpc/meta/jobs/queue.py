@@ -1,11 +1,12 @@
-"""Keep background jobs in the database, so that they survive crashes and all gateways can share them.
+"""Store background jobs in the database, so that they survive crashes and can be shared by all gateways.
 
-This is a transactional job queue with leases. A job is added in the transaction of its cause. A gateway takes it for
-one attempt, and holds a lease meanwhile. The transaction that stores the result also finishes the job. If the gateway
-dies, the lease runs out and the job is due again, so a job may run twice but is never lost.
+This is a transactional job queue with leases. A job is added in the same transaction as the change that requires it. A
+gateway claims the job and holds a lease for the duration of one attempt. The transaction that stores the result also
+finishes the job. If the gateway dies, the lease expires and the job becomes due again, so a job may run twice but is
+never lost.
 
-Each lease has a random ID, as a fencing token: a gateway that has lost its lease can no longer reschedule the job.
-Accounts take turns in a circle (round robin). `core.jobs` has the kinds of jobs and the rules for retries.
+Each lease has a random ID that acts as a fencing token: a gateway that has lost its lease can no longer reschedule the
+job. Accounts are served round robin. `core.jobs` defines the job kinds and retry rules.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Due:
-    """A job whose next attempt may begin."""
+    """A job that is ready for its next attempt."""
 
     account_id: str
     subject: str
@@ -37,7 +38,7 @@ class Due:
 
 @dataclass(frozen=True)
 class Attempt:
-    """The lease on a job, and what the job's earlier attempts have left. `Job` explains the fields."""
+    """A lease on a job, with the failure history of its earlier attempts. See `Job` for the fields."""
 
     kind: JobKind
     subject: str
@@ -50,7 +51,7 @@ class Attempt:
 
 @dataclass(frozen=True)
 class JobState:
-    """The columns of `Job` that change."""
+    """The mutable columns of `Job`."""
 
     priority: int
     created_at: int
@@ -62,13 +63,13 @@ class JobState:
     given_up_at: int | None
 
     def blocks_adding(self, moment: int) -> bool:
-        """Return whether the job was given up so recently that it cannot be added again."""
+        """Return whether the job was given up too recently to be added again."""
         return self.given_up_at is not None and moment < self.given_up_at + jobs.GIVEN_UP_US
 
 
 @dataclass(frozen=True)
 class FailureCount:
-    """How many jobs of one kind have failed for one reason."""
+    """The number of jobs of one kind that have failed for the same reason."""
 
     kind: str
     reason: str
@@ -79,7 +80,7 @@ class FailureCount:
 
 
 def add(kind: JobKind, subject: str, *, account_id: str = "", priority: int = 0, version_id: str | None = None) -> None:
-    """Add a job that is due at once, unless it exists or was given up within the last day."""
+    """Add a job that is due immediately, unless it already exists or was given up within the last day."""
     moment = now()
     _delete_given_up(kind.name, subject, moment - jobs.GIVEN_UP_US)
     _insert_unless_present(
@@ -88,20 +89,20 @@ def add(kind: JobKind, subject: str, *, account_id: str = "", priority: int = 0,
 
 
 def schedule(kind: JobKind, subject: str, due_at: int, *, account_id: str) -> None:
-    """Add a job that is due at a moment. If it exists, it begins again, and a running attempt loses its lease."""
+    """Add a job that is due at `due_at`. An existing job is reset, and any running attempt loses its lease."""
     _schedule(kind.name, subject, account_id=account_id, moment=now(), due_at=due_at)
 
 
 @prepared.change
 def insert(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
-    """Add a job that cannot exist yet. Unlike `add`, this works with `prepared.inserted_together`."""
+    """Add a job that is known not to exist. Unlike `add`, this works with `prepared.inserted_together`."""
     return _insertion(kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment)
 
 
 def insertion_for_rows(
     kind: JobKind, query: Any, moment: Any, *, subject: Any, priority: Any, account_id: Any = "", version_id: Any = None
 ) -> Any:
-    """Return the statement that adds a job for each row of a query, unless that job exists.
+    """Return a statement that adds a job for each row of `query`, skipping jobs that already exist.
 
     The arguments after `moment` are expressions over the query's tables. The query must have a WHERE clause.
     """
@@ -122,7 +123,7 @@ def set_priority(kind: JobKind, subject: str, priority: int) -> None:
 
 
 def remove(kind: JobKind, subject: str) -> None:
-    """Delete a job, because it is finished or no longer needed."""
+    """Delete a job that is finished or no longer needed."""
     _delete(kind.name, subject)
 
 
@@ -141,12 +142,15 @@ def state(kind: JobKind, subject: str) -> JobState | None:
 
 
 def is_any_due(kind: JobKind) -> bool:
-    """Return whether a job of this kind is due. This is all that an idle worker asks, and takes one index lookup."""
+    """Return whether any job of this kind is due.
+
+    This is the only query that an idle worker makes, and it takes a single index lookup.
+    """
     return _is_any_due(kind.name, now())
 
 
 def next_due(kind: JobKind, after_account_id: str = "") -> Due | None:
-    """Return the first due job of the next account in the circle."""
+    """Return the first due job of the next account in round-robin order."""
     if not is_any_due(kind):
         return None
     moment = now()
@@ -154,13 +158,13 @@ def next_due(kind: JobKind, after_account_id: str = "") -> Due | None:
 
 
 def next_due_of(kind: JobKind, account_id: str) -> Due | None:
-    """Return the first due job of one account."""
+    """Return the account's first due job."""
     return _first_of(kind.name, account_id, now())
 
 
 def due_jobs(kind_name: str, moment: int) -> Any:
-    """Return the query for the first due job, as `Due`. A caller may add conditions."""
-    # Adding 0 keeps the database from choosing the index of `due_at`, with which it would sort all due jobs.
+    """Return a query for the first due job, with the columns of `Due`. Callers may add conditions."""
+    # Adding 0 stops the database from using the `due_at` index, which would make it sort all due jobs.
     is_due = Job.due_at + SQL("0") <= moment
     query = Job.select(Job.account_id, Job.subject).where(Job.kind == kind_name, is_due)
     return query.order_by(Job.account_id, Job.priority, Job.created_at).limit(1)
@@ -172,10 +176,11 @@ def due_jobs(kind_name: str, moment: int) -> Any:
 def take(
     kind: JobKind, subject: str, *, is_urgent: bool = False, on_give_up: Callable[[], None] | None = None
 ) -> Attempt | None:
-    """Begin an attempt. Return None if the job does not exist, is running, is not due, or is given up now.
+    """Claim a job and start an attempt.
 
-    An urgent attempt does not wait until the job is due. A job with too many faults is given up here, and
-    `on_give_up` then runs in the same transaction.
+    Return None if the job doesn't exist, is running, isn't due or has been given up. An urgent attempt doesn't wait for
+    the job to be due. A job with too many faults is given up here, and `on_give_up` is then called in the same
+    transaction.
     """
     job = _locked_state(kind.name, subject)
     if job is None or job.due_at is None:
@@ -188,7 +193,7 @@ def take(
     failed_attempts = job.failed_attempts
     faults = job.faults
     reason = job.reason
-    # The lease has run out, so its gateway has died. The job may have caused that.
+    # The lease has expired, so the gateway that held it has died. The job may have caused the crash.
     if has_lease:
         failed_attempts += 1
         faults += 1
@@ -218,22 +223,22 @@ def renew(attempt: Attempt) -> None:
 
 
 def postpone(attempt: Attempt, delay_us: int | None = None) -> None:
-    """End an attempt that cost nothing, and do not count it. By default the delay grows with the job's age."""
+    """End an attempt that cost nothing, without counting it. The default delay grows with the job's age."""
     if delay_us is None:
         delay_us = jobs.postponement_us(now() - attempt.created_at)
     _reschedule(attempt, delay_us, attempt.failed_attempts, attempt.faults, attempt.reason)
 
 
 def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None = None) -> None:
-    """End an attempt that failed. By default the next one follows after the backoff of the job's kind.
+    """Record a failed attempt. By default, the job is retried after the backoff for its kind.
 
-    `is_fault` says that the job itself may be to blame, as for a crash of the decoder. Only faults lead to giving the
-    job up. Other failures only lengthen the backoff.
+    `is_fault` means that the job itself may be to blame, for example if the decoder crashed. Only faults count towards
+    giving up on the job. Other failures just lengthen the backoff.
     """
     failed_attempts = attempt.failed_attempts + 1
     faults = attempt.faults + 1 if is_fault else attempt.faults
     if attempt.kind.is_exhausted(faults):
-        # The next `take` gives the job up, so the operator's warning should not wait for a backoff.
+        # The next `take` will give up on the job. Skip the backoff so that the admin's warning isn't delayed.
         delay_us = 0
     elif delay_us is None:
         delay_us = attempt.kind.delay_us(failed_attempts)
@@ -254,7 +259,10 @@ def postpone_alike(kind: JobKind, subject: str, delay_us: int) -> None:
 
 
 def follow(kind: JobKind, leader: str, subjects: Any) -> None:
-    """Give the jobs that one attempt does together the schedule of their leader. `subjects` is a query for them."""
+    """Copy the leader's schedule to the other jobs that are handled in the same attempt.
+
+    `subjects` is a query that selects the subjects of those jobs.
+    """
     leading = _state(kind.name, leader)
     if leading is None or leading.due_at is None:
         return
@@ -264,8 +272,11 @@ def follow(kind: JobKind, leader: str, subjects: Any) -> None:
 
 @prepared.rows(FailureCount)
 def failing() -> Any:
-    """Count the jobs that download a file, have failed for days and are still tried, the most frequent reason first."""
-    # The number is a literal, because SQLite uses a partial index only if the query repeats its condition.
+    """Count the jobs that download a file and are still being retried after days of failures.
+
+    The most frequent reason comes first.
+    """
+    # Use a literal, because SQLite only uses a partial index if the query repeats the index's condition.
     has_failed_often = Job.failed_attempts >= SQL(str(jobs.WARNING_ATTEMPTS))
     is_downloading = Job.kind.in_([kind.name for kind in jobs.DOWNLOADING_KINDS])
     return _failure_counts(has_failed_often & is_downloading & Job.given_up_at.is_null())
@@ -275,23 +286,23 @@ def failing() -> Any:
 
 
 def give_up(kind: JobKind, subject: str, reason: str) -> None:
-    """Stop trying a job, and warn the operator. With "" as the reason, the operator is not warned."""
+    """Stop retrying a job and warn the admin. If `reason` is "", there is no warning."""
     Job.update(due_at=None, lease_id=None, reason=reason, given_up_at=now()).where(_is(kind.name, subject)).execute()
 
 
 def given_up() -> list[FailureCount]:
-    """Count the jobs of which the operator is warned, the most frequent reason first."""
+    """Count the given-up jobs that the admin is warned about, most frequent reason first."""
     return _count_given_up(now() - jobs.GIVEN_UP_US)
 
 
 def restart_given_up(kind: JobKind) -> int:
-    """Make the jobs of which the operator is warned due again, without their failures. Return their number."""
+    """Restart the given-up jobs that the admin is warned about, clear their failures and return the count."""
     query = Job.update(due_at=now(), given_up_at=None, failed_attempts=0, faults=0, reason="")
     return int(query.where(Job.kind == kind.name, Job.due_at.is_null(), Job.reason != "").execute())
 
 
 def forget_given_up(kind: JobKind, subjects: Any) -> None:
-    """Delete those jobs that were given up, so that they can be added again at once. `subjects` is a query for them."""
+    """Delete the given-up jobs among `subjects` (a query), so that they can be added again immediately."""
     Job.delete().where(Job.kind == kind.name, Job.due_at.is_null(), Job.subject.in_(subjects)).execute()
 
 
@@ -307,7 +318,7 @@ def delete_outdated() -> None:
 
 
 def is_given_up() -> Any:
-    """Return the condition that a job was given up. It names all kinds, so that the index of `due_at` serves it."""
+    """Return the SQL condition for given-up jobs. It lists every kind so that the `due_at` index is used."""
     return Job.kind.in_(list(jobs.KINDS)) & Job.due_at.is_null()
 
 
@@ -365,7 +376,7 @@ def _insert_unless_present(
 
 @prepared.change
 def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
-    """Insert a job that is due at `due_at`. An existing one starts again, without its lease and its failures."""
+    """Insert a job that is due at `due_at`. If it already exists, restart it and clear its lease and failures."""
     insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)
     restarted = {
         Job.created_at: moment,

@@ -1,1 +1,1 @@
-"""Public links: their rows, their use by visitors, and the files that visitors send."""
+"""Database access for public links, visits to them and uploads from visitors."""

@@ -1,8 +1,8 @@
-"""Collect a person's own files and folders in albums, without copying them.
+"""Group a user's own files and folders into albums, without copying them.
 
-A member in the trash stays in its albums, but nobody sees it there until it is restored. It then leaves those that have
-got a link meanwhile. A link to several entries has an album of its own, called a selection, which is not listed and
-ends with its last link.
+A trashed member stays in its albums, but is hidden until it's restored. When it's restored, it is removed from any
+album that has been given a link in the meantime. A link to several entries has its own unlisted album, called a
+selection, which is deleted along with its last link.
 """
 
 from __future__ import annotations
@@ -36,16 +36,16 @@ if TYPE_CHECKING:
 
 NUMBER_DIGITS = 9
 
-# One album may have this many members. The page of its link adds them all up.
+# The limit per album. The album's link page computes totals over all members.
 MAX_MEMBERS = 10_000
 
-# This condition matches `MediaInfo.has_tile`.
+# The SQL equivalent of `MediaInfo.has_tile`.
 HAS_TILE = Media.kind.in_(("picture", "video")) & Media.state.in_(("waiting", "ready"))
 
 
 @dataclass
 class ListedAlbum:
-    """An album with the sums of its live members. `cover`: the first picture or video."""
+    """An album with totals for its live members. `cover` is the first picture or video."""
 
     album_id: str
     name: str
@@ -56,7 +56,7 @@ class ListedAlbum:
     folder_count: int = 0
     size_bytes: int = 0
     cover: File | None = None
-    # These are the dates of the oldest and of the newest picture or video.
+    # The dates of the oldest and newest picture or video.
     taken_between: tuple[int, int] | None = None
 
     @property
@@ -67,7 +67,7 @@ class ListedAlbum:
 
 
 def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
-    """Create an album, or a selection if `name` is "". Raises: as `change`, TooManyAlbums.
+    """Create an album, or a selection if `name` is "". Raises: TooManyAlbums, and see `change`.
 
     A selection is the unlisted album behind a link to several entries. It is named after its first entry, as in "a.jpg
     + 2".
@@ -84,7 +84,9 @@ def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
 
 
 def change(person: Person, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
-    """Rename an album unless `name` is "", and change its members. A name turns a selection into an album.
+    """Add and remove members, and rename the album unless `name` is "".
+
+    Naming a selection turns it into a regular album.
 
     Raises: AlbumUnknown, Missing, OwnerOnly, InvalidField for the root folder, AlbumFull.
     """
@@ -110,16 +112,16 @@ def own(person: Person, album_id: str) -> Album:
 
 
 def find(person: Person, album_id: str) -> ListedAlbum:
-    """Return an album with its sums. Raises: AlbumUnknown."""
+    """Return an album with its totals. Raises: AlbumUnknown."""
     return _listed(person, [own(person, album_id)])[0]
 
 
 def page(
     person: Person, after: tuple[int, str] | None, limit: int, words: str = ""
 ) -> tuple[list[ListedAlbum], tuple[int, str] | None]:
-    """Return up to `limit` albums, the newest first, and the `after` of the next page or None.
+    """Return up to `limit` albums, newest first, and the `after` cursor for the next page (or None).
 
-    With `words`, only the albums whose names have them are returned.
+    If `words` is given, return only albums whose names match that search.
     """
     query = Album.select().where(Album.account == person.account_id, ~Album.is_selection)
     if after:
@@ -133,10 +135,10 @@ def page(
 def members(
     person: Person, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
 ) -> tuple[dict[int, Found], int]:
-    """Read the next `limit` members of an album. Return the live ones by their numbers, and the next `after`.
+    """Read the next `limit` members of an album. Return the live ones by number, and the next cursor.
 
-    `after` is a member's number, and the next one is 0 at the end. With `backwards`, the numbers fall. `only_tiles`
-    selects the pictures and videos that have a thumbnail or are waiting for one.
+    The cursor `after` is a member number, and the returned cursor is 0 after the last page. `backwards` reads in
+    descending order. `only_tiles` selects the pictures and videos that have a thumbnail or are waiting for one.
 
     Raises: AlbumUnknown.
     """
@@ -156,7 +158,7 @@ def members(
 
 
 def members_with_motions(person: Person, album_id: str, after: int, limit: int) -> tuple[dict[int, Found], int]:
-    """Do as `members` for the owner, and add the video of each Live Photo, which need not be a member."""
+    """Return `members` for the owner, adding each Live Photo's video even if it isn't in the album."""
     found, last = members(person, album_id, after, limit)
     files = {number: one for number, one in found.items() if isinstance(one.entry, descriptions.File)}
     joined = timeline.with_motions(person, tree.reach_folder(person, ""), list(files.values()))
@@ -164,26 +166,26 @@ def members_with_motions(person: Person, album_id: str, after: int, limit: int) 
 
 
 def member_at(album_id: str, step: str) -> str | None:
-    """Do as `member_id` for a part of a visitor's address, which may be any text."""
+    """Look up `member_id` for a segment of a visitor's URL, which may be arbitrary text."""
     is_number = step.isascii() and step.isdigit() and len(step) <= NUMBER_DIGITS
     return member_id(album_id, int(step)) if is_number else None
 
 
 def member_id(album_id: str, number: int) -> str | None:
-    """Return the ID of the entry with this number in an album, live or not."""
+    """Return the entry ID of the album member with this number, whether or not the entry is live."""
     is_it = (AlbumMember.album == album_id) & (AlbumMember.number == number)
     found: str | None = AlbumMember.select(AlbumMember.entry).where(is_it).scalar()
     return found
 
 
 def drop_unlinked(account_id: str) -> None:
-    """Delete the account's selections that have no link any more."""
+    """Delete the account's selections that no longer have a link."""
     has_link = fn.EXISTS(Link.select(Link.link_id).where(Link.album == Album.album_id))
     Album.delete().where(Album.account == account_id, Album.is_selection, ~has_link).execute()
 
 
 def check_fits(account_id: str, album_id: str, count: int) -> None:
-    """Check that an album can take this many more members. Raises: AlbumFull."""
+    """Check that the album has space for `count` more members. Raises: AlbumFull."""
     members = AlbumMember.select().join(Album)
     limit = quota.limit_of(account_id, items.ALBUM_MEMBERS)
     here, in_all = (members.where(one).count() for one in (Album.album_id == album_id, Album.account == account_id))
@@ -192,13 +194,16 @@ def check_fits(account_id: str, album_id: str, count: int) -> None:
 
 
 def append(album_id: str, entry_id: str) -> None:
-    """Add a new file of the album's owner, which is known to fit."""
+    """Append a new file that belongs to the album's owner. The caller has checked that there is space."""
     last = AlbumMember.select(fn.MAX(AlbumMember.number)).where(AlbumMember.album == album_id).scalar()
     AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1, added_at=now())
 
 
 def pass_on(file: Reached, kept: Reached) -> None:
-    """Put `kept` into each album that shows `file`, in its place if that is a member itself. Raises: AlbumFull."""
+    """Add `kept` to every album that shows `file`. Raises: AlbumFull.
+
+    If `file` is a direct member of the album, `kept` takes its place.
+    """
     of_albums = AlbumMember.select(AlbumMember.album, AlbumMember.entry, AlbumMember.number).join(Album)
     of_albums = of_albums.where(~Album.is_selection)
     done_ids = {album_id for album_id, _, _ in rows(of_albums.where(AlbumMember.entry.in_(kept.path_ids)))}
@@ -216,10 +221,10 @@ def pass_on(file: Reached, kept: Reached) -> None:
 
 
 def withdraw(album_id: str, entry: Entry) -> None:
-    """Take an entry and everything below it out of an album of a locked drive.
+    """Remove an entry and everything under it from an album. The drive must be locked.
 
-    A restore from the trash calls this for albums that have got a link since the deletion, so that their visitors see
-    nothing that was deleted before.
+    Restoring from the trash calls this for albums that were given a link after the deletion, so that their visitors
+    don't see anything that was deleted before the link existed.
     """
     entry_ids = [entry.entry_id]
     if entry.kind == "folder":
@@ -235,7 +240,10 @@ def withdraw(album_id: str, entry: Entry) -> None:
 
 
 def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
-    """Take entries out of an album. If it has a link, record a revocation, which a restored backup cannot undo."""
+    """Remove entries from an album.
+
+    If the album has a link, record revocations so that restoring a backup can't undo the removal.
+    """
     is_removed = (AlbumMember.album == album_id) & AlbumMember.entry.in_(entry_ids)
     if Link.select().where(Link.album == album_id).exists():
         for member in list(AlbumMember.select().where(is_removed)):
@@ -244,7 +252,7 @@ def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
 
 
 def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
-    """Append the entries that are no members yet: folders first, pictures by date, and others by name."""
+    """Append the entries that aren't members yet: folders first, pictures by date and others by name."""
     numbers = dict(rows(AlbumMember.select(AlbumMember.entry, AlbumMember.number).where(AlbumMember.album == album_id)))
     new_ids = [entry_id for entry_id in dict.fromkeys(entry_ids) if entry_id not in numbers]
     if new_ids:
@@ -256,7 +264,7 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
         found += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
     folders = _live_folders(own(person, album_id), [parent_id for *_, parent_id in found])
     for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in found if parent_id in folders}:
-        # This raises the exact reason why the entry cannot be added.
+        # Raise the specific error that explains why the entry can't be added.
         tree.reach(person, entry_id).check_own()
         raise InvalidField(
             field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
@@ -275,7 +283,7 @@ def _members(*columns: Any) -> Any:
 
 
 def _live_folders(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
-    """Return the paths of those folders that are neither in the trash nor deleted. That of the root folder is ""."""
+    """Return the paths of the given folders, skipping trashed and deleted ones. The root's path is ""."""
     ancestry = Ancestry()
     wanted = set(filter(None, folder_ids))
     ancestry.learn(wanted)
@@ -294,10 +302,10 @@ def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | descr
 
 
 def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
-    """Return albums of one owner, each with the counts, the size, the dates and the cover of its live members.
+    """Return one owner's albums with the counts, size, dates and cover of their live members.
 
-    The query groups the members by their folders, because a folder decides whether all entries in it are live. The
-    cover is the picture or video with the lowest number that is not hidden.
+    The query groups members by parent folder, because the folder determines whether the entries in it are live. The
+    cover is the lowest-numbered picture or video that isn't hidden.
     """
     if not albums:
         return []

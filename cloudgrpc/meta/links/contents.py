@@ -1,4 +1,4 @@
-"""Find what the visitor of a link sees: a folder's entries by their names, and an album's by their numbers."""
+"""Look up what a link's visitors see. Folder entries are addressed by name, and album members by number."""
 
 from __future__ import annotations
 
@@ -19,31 +19,34 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.links.visits import Guest
 
-# Several members are read ahead, because some may be in the trash.
+# Read several members at a time, because some may be in the trash.
 LOOK_AHEAD = 8
 
 
 @dataclass(frozen=True)
 class Item:
-    """An entry with the last part of its address."""
+    """An entry and the last segment of its URL."""
 
     step: str
     entry: File | Folder
 
 
 def resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
-    """Return what is at a path below the link. An album looks like a folder. Raises: Missing, ContentTakenDown."""
+    """Return the entry at a path within the link. Raises: Missing, ContentTakenDown.
+
+    An album is returned as a folder.
+    """
     entry = _resolve(guest, names)
     if isinstance(entry, File):
         gate.admit(guest, entry)
-        # A link to the side file itself keeps its page, which says why the file cannot be downloaded.
+        # A direct link to a sidecar file still shows its page, which explains why the file can't be downloaded.
         if names and guest.hide_position and side_files.among([entry]):
             raise Missing(what=entry.name)
     return entry
 
 
 def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
-    """Return the files that a link does not give: those taken down, and side files if it hides the position."""
+    """Return the files that the link won't serve: taken-down files, and sidecars if it hides locations."""
     found = [one for one in entries if isinstance(one, File)]
     given_ids = set(gate.admit_all(guest, found))
     if guest.hide_position:
@@ -52,7 +55,7 @@ def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
 
 
 def cover(guest: Guest, tiles: Sequence[Item]) -> Item | None:
-    """Return the first of these pictures that is not hidden. A messenger shows it to a whole chat, unasked."""
+    """Return the first picture that isn't hidden. Messaging apps automatically show it to a whole chat."""
     by_id = {tile.entry.file_id: tile for tile in tiles if isinstance(tile.entry, File)}
     shown_ids = set(_shown_among(guest.account_id, list(by_id)))
     return next((tile for file_id, tile in by_id.items() if file_id in shown_ids), None)
@@ -64,7 +67,10 @@ def _shown_among(owner_id: str, ids: Sequence[str]) -> Any:
 
 
 def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
-    """Return what is at a path below the link. In an album, the first name is a member's number. Raises: Missing."""
+    """Return the entry at a path within the link. Raises: Missing.
+
+    In an album, the first path segment is a member number.
+    """
     if not guest.is_of_album:
         return files.resolve(guest, "", names).entry
     if not names:
@@ -79,7 +85,7 @@ def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
 
 
 def album_page(guest: Guest, after: int, limit: int) -> tuple[list[Item], int]:
-    """Return the next live members, at least one unless none is left, and the next `after` (0 at the end)."""
+    """Return the next live members (at least one, if any are left) and the next cursor (0 at the end)."""
     while True:
         found, after = albums.members(guest, guest.root_id, after, limit)
         if found or not after:
@@ -87,10 +93,10 @@ def album_page(guest: Guest, after: int, limit: int) -> tuple[list[Item], int]:
 
 
 def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool) -> str:
-    """Return the last part of the address of the next picture or video, or of the previous one if `backwards`.
+    """Return the last URL segment of the next picture or video (the previous one if `backwards`), or "".
 
-    That is its number if `file` is itself a member of an album, and otherwise its name in the same folder. Return "" if
-    there is none. `names` is the path of `file` below the link.
+    The segment is a member number if `file` is a direct member of an album, and otherwise a name in the same folder.
+    `names` is the path of `file` within the link.
     """
     if guest.is_of_album and len(names) == 1:
         after = int(names[0])

@@ -1,4 +1,4 @@
-"""Apply a link's rules to an upload, in the transactions that begin and commit it. These have locked the drive."""
+"""Enforce a link's rules on uploads, in the transactions that begin and commit an upload, which hold the drive lock."""
 
 from __future__ import annotations
 
@@ -24,18 +24,18 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import Change
     from cloudgrpc.meta.links.visits import Guest
 
-# One link accepts this many files, so that empty files cannot use up the owner's limit on entries.
+# The limit per link, so that visitors can't use up the owner's entry limit with empty files.
 MAX_FILES = 10_000
 
-# This many characters of an album's name fit into a file name, in any script.
+# The number of characters from an album's name that fit in a file name, in any writing system.
 FOLDER_LETTERS = 60
 
 
 def album_sender(guest: Guest, limits: tree.Limits) -> Guest:
-    """Return the visitor of an album as a `Guest` whose root is the folder that receives the album's uploads.
+    """Return an album's visitor as a `Guest` whose root is the album's upload folder.
 
-    An album is no folder, so this creates one with its name in the owner's root folder, if there is none or it was
-    deleted.
+    An album isn't a folder, so uploads go to a folder with the album's name in the owner's root folder. That folder is
+    created here if it doesn't exist yet or was deleted.
 
     Raises: AlbumUnknown, TooManyEntries.
     """
@@ -50,10 +50,10 @@ def album_sender(guest: Guest, limits: tree.Limits) -> Guest:
 
 
 def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:
-    """Check that the link takes this file, and return a name for it that replaces nothing.
+    """Check that the link accepts this file, and return a name that won't overwrite anything.
 
-    The link's other open uploads count against its limits, so that parallel uploads cannot exceed them. `upload_id` is
-    left out of those: it is this upload, or the earlier attempt that it replaces.
+    The link's other open uploads count against its limits, so that parallel uploads can't exceed them. `upload_id`
+    isn't counted: it's either this upload or the earlier attempt that this one replaces.
 
     Raises: LinkEnded, LinkFull.
     """
@@ -79,7 +79,7 @@ def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: i
 
 
 def sender(guest: Guest) -> Guest:
-    """Return a link's visitor as the person who uploads. For an album, their root is the folder of `album_sender`."""
+    """Return the `Guest` that a visitor uploads as. For an album, its root is the album's upload folder."""
     if not guest.is_of_album:
         return guest
     return replace(guest, root_id=albums.own(guest, guest.root_id).folder_id, is_of_album=False)
@@ -93,10 +93,10 @@ def _free_name(folder_id: str, name: str) -> str:
 
 
 def record(link_id: str, file_id: str, path: str, size_bytes: int, change: Change) -> None:
-    """Count a file that arrived, and tell the owner.
+    """Count an uploaded file and notify the owner.
 
-    A file that came through an album's link also joins that album. The owner gets an event, and a mail if the link has
-    `notify`.
+    A file uploaded through an album's link is also added to the album. The owner gets an event, and an email if the
+    link has `notify` set.
     """
     Link.update(uploads=Link.uploads + 1, uploaded_bytes=Link.uploaded_bytes + size_bytes, last_used_at=now()).where(
         Link.link_id == link_id

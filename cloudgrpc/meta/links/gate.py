@@ -1,16 +1,18 @@
-"""Decide whether a stranger gets the bytes of a file. This is the one policy enforcement point for all protocols.
+"""Decide whether a visitor may download a file. This is the single policy enforcement point for all protocols.
 
-A stranger is anybody whom the owner has not named. There are three ways in for them:
+A visitor is anyone the owner hasn't shared with by name. Visitors can get access in three ways:
 
     a public link           the visitor is a `Guest`
-    a player's address      a streaming URL for media players; its holder is a `Player`
-    an invitation link      the member is signed in, and has a share with a `link_id`
+    a streaming URL         meant for media players; its holder is a `Player`
+    an invitation link      the member is signed in and has a share with a `link_id`
 
-A stranger gets no content that was taken down, and nothing from an account whose links are suspended. What they do get
-counts against the daily allowance of a `Payer`. The owner, and people with a share by name, pass freely.
+Visitors can't download content that was taken down, or anything from an account whose links are suspended. Their
+downloads count against the daily allowance of a `Payer`. None of this applies to the owner or to people the owner has
+shared with by name.
 
-The caller has already checked that the person reaches the file. For a guest, `visits.find` has checked the state of
-the link. The link's route counts whole responses, with pages and archives, so the gate names no payer for a guest.
+The caller has already checked that the person has access to the file. For a guest, `visits.find` has checked the link's
+state. The link's route counts entire responses, including pages and archives, so this module returns no payer for a
+guest.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Player:
-    """The holder of a player's address as a `Person`. They reach what the key reaches that asked for the address."""
+    """The holder of a streaming URL, as a `Person`. They have the same access as the key that requested the URL."""
 
     account_id: str
     email: str
@@ -50,7 +52,7 @@ class Player:
 
 @dataclass(frozen=True)
 class Charge:
-    """The bytes of a copy that leaves its owner's drive, and who pays for them."""
+    """The size of a copy that leaves its owner's drive, and the account it counts against."""
 
     payer: Payer
     size_bytes: int
@@ -63,12 +65,12 @@ class _HeldShare:
 
 
 def is_owner(person: Person, file: File) -> bool:
-    """Return whether the owner asks for the file. This needs no database, so most downloads cost no query here."""
+    """Return whether the person owns the file. This needs no query, so most downloads skip the database here."""
     return person.account_id == file.owner_id and not isinstance(person, Guest | Player)
 
 
 def admit(person: Person, file: File) -> Payer | None:
-    """Check that the person may get a file's bytes. Return who pays for them, or None if they are not counted here.
+    """Check that the person may download a file. Return the payer, or None if the bytes aren't counted here.
 
     Raises: ContentTakenDown, LinksSuspended, InvitationStopped.
     """
@@ -79,11 +81,11 @@ def admit(person: Person, file: File) -> Payer | None:
 
 
 def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
-    """Return the payers by file ID, and leave out what was taken down. Raises: LinksSuspended, InvitationStopped.
+    """Return payers by file ID, omitting taken-down files. Raises: LinksSuspended, InvitationStopped.
 
-    A payer is the account against whose daily allowance the bytes count. It is None for the owner, for a person with a
-    share by name, and for a link's visitor, whose bytes the link's route counts. A player pays through the inviting
-    owner if there is one, and otherwise through the account that gave out its address.
+    A payer is the account whose daily allowance the bytes count against. It is None for the owner, for someone the
+    owner has shared with by name, and for a public link's visitor, whose bytes are counted by the link's route. For a
+    player, the payer is the inviting owner if there is one, and otherwise the account that issued the streaming URL.
     """
     payers: dict[str, Payer | None] = {file.file_id: None for file in files}
     is_member = is_invited(person)
@@ -94,7 +96,7 @@ def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
             publisher = _publishing_payer(person, file)
             payers[file.file_id] = payers[file.file_id] or publisher
 
-    # An operator who reviews a link must see what was taken down.
+    # An admin who is reviewing a link needs to see what was taken down.
     is_visitor = isinstance(person, Guest) and not person.is_operator
     for_strangers = [file for file in files if is_visitor or payers[file.file_id]]
     for file in takedowns.among(for_strangers):
@@ -103,7 +105,7 @@ def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
 
 
 def payers_of_archive(person: Person, entry_ids: Sequence[str]) -> list[Payer]:
-    """Return who pays for these files and folders, before an archive of them begins. Raises: InvitationStopped."""
+    """Return the payers for these entries before their archive download starts. Raises: InvitationStopped."""
     if not is_invited(person):
         return []
     payers = (_inviting_payer(person, entry_id) for entry_id in entry_ids)
@@ -117,7 +119,7 @@ def check_copy(person: Person, source: Reached) -> None:
 
 
 def charge_for_copy(person: Person, entry_id: str, target_folder_id: str) -> Charge | None:
-    """Return what a copy into a folder costs, or None if it is free. Raises: Missing, InvitationStopped."""
+    """Return the charge for copying into a folder, or None if it's free. Raises: Missing, InvitationStopped."""
     if not is_invited(person):
         return None
     source = tree.reach(person, entry_id)
@@ -125,9 +127,10 @@ def charge_for_copy(person: Person, entry_id: str, target_folder_id: str) -> Cha
 
 
 def charge_for_leaving(person: Person, source: Reached, target_owner_id: str) -> Charge | None:
-    """Return what a copy into an account's drive costs, or None if it is free. Raises: InvitationStopped.
+    """Return the charge for copying into an account's drive, or None if it's free. Raises: InvitationStopped.
 
-    A copy into another drive counts as a download, because the member can fetch it from there past the meter.
+    Copying into another drive counts as a download, because the member could then download the copy without being
+    metered.
     """
     if source.is_own or source.owner_id == target_owner_id:
         return None
@@ -140,15 +143,17 @@ def charge_for_leaving(person: Person, source: Reached, target_owner_id: str) ->
 
 
 def is_invited(person: Person) -> bool:
-    """Return whether the person has joined any folder by an invitation link."""
+    """Return whether the person has joined any folder through an invitation link."""
     return not isinstance(person, Guest) and _has_joined_by_link(person.email)
 
 
 def _inviting_payer(person: Person, entry_id: str) -> Payer | None:
-    """Return the entry's owner if the person reaches it only by invitation links. Raises: InvitationStopped.
+    """Return the entry's owner as the payer if the person only has access through invitation links.
 
-    That owner's daily allowance pays for the bytes. Return None if the person has no share of the entry, or has one by
-    name. One invitation that is neither suspended nor taken down is enough.
+    The bytes count against that owner's daily allowance. Return None if the entry isn't shared with the person, or is
+    shared with them by name. One invitation that is neither suspended nor taken down is enough for access.
+
+    Raises: InvitationStopped.
     """
     way = [step_id for step_id, _ in tree.way_from_top(entry_id)]
     shares = _held_shares(person.email, now(), way) if way else []
@@ -161,7 +166,7 @@ def _inviting_payer(person: Person, entry_id: str) -> Payer | None:
 
 
 def _publishing_payer(player: Player, file: File) -> Payer:
-    """Return the account that gave out the player's address. Raises: LinksSuspended."""
+    """Return the account that issued the streaming URL. Raises: LinksSuspended."""
     if any(_are_links_suspended(account_id) for account_id in {player.account_id, file.owner_id}):
         raise LinksSuspended
     return traffic.payer(player.account_id, link_id="")
@@ -186,5 +191,5 @@ def _are_links_suspended(account_id: str) -> Any:
 
 @prepared.exists
 def _is_taken_down(link_id: str) -> Any:
-    """Ask the report, because the owner can end the link, and the shares outlive it."""
+    """Check the report rather than the link, because the owner can disable the link and its shares outlive it."""
     return Report.select(Report.link_id).where(Report.link_id == link_id, Report.is_taken_down)

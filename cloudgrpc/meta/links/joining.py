@@ -1,4 +1,4 @@
-"""Let a signed-in person join a folder by an invitation link. They get an ordinary share, which outlives the link."""
+"""Let a signed-in user join a folder through an invitation link. They get a regular share that outlives the link."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Invitation:
-    """What an invitation link offers. `is_member`: the person has that much access already."""
+    """What an invitation link offers. `is_member` means that the person already has at least that access."""
 
     folder_id: str
     name: str
@@ -40,21 +40,23 @@ class _Owner:
 
 
 def find(person: Person, digest: str) -> Invitation:
-    """Return the invitation of the link with this token's digest. Raises: LinkEnded, ContentTakenDown."""
+    """Return the invitation for a link token's digest. Raises: LinkEnded, ContentTakenDown."""
     found = _invitation(person, _working(digest))
     is_new = found.owner_email != person.email and contacts.consent(person.email, found.owner_email) != ACCEPTED
-    # A person whose share still waits is no member yet, because joining also accepts that share.
+    # Someone whose share is still pending doesn't count as a member yet, because joining also accepts that share.
     return replace(found, is_member=found.is_member and not is_new)
 
 
 def join(person: Person, digest: str) -> Invitation:
-    """Give the person the link's permission, unless they have as much. Raises: as `find`, TooManyShares.
+    """Grant the link's permission, unless the person already has at least that access.
 
-    `digest` is that of the link's token. Joining also accepts the owner's shares. A share that the person already has
-    keeps its end. The result describes the state before joining.
+    `digest` is the digest of the link's token. Joining also accepts the owner's shares. An existing share keeps its
+    expiry time. The result describes the state before joining.
+
+    Raises: TooManyShares, and see `find`.
     """
     tree.lock([_working(digest).account_id])
-    # The link is read again, because it may have ended before the lock was taken.
+    # Read the link again, because it may have stopped working before the lock was acquired.
     link = _working(digest)
     invitation = _invitation(person, link)
     if invitation.owner_email != person.email:

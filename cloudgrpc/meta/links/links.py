@@ -1,4 +1,4 @@
-"""Create, change, list and end public links. Each change locks the owner's drive, as uploads through the link do."""
+"""Create, change, list and disable public links. Like uploads through a link, every change locks the owner's drive."""
 
 from __future__ import annotations
 
@@ -38,24 +38,25 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.sharing.sharing import Place
 
-    # These are some of the fields of `LinkTerms`.
+    # A subset of the `LinkTerms` fields.
     Chosen = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
 class ListedLink:
-    """A link with its use.
+    """A link with its usage statistics.
 
-    `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked", "suspended",
-    "taken_down", "all_suspended".
-    A link to an album has an `album_id`, and neither `entry_id` nor `path`.
+    `state` is "active", or the reason the link doesn't work: "expired", "used_up", "trashed", "blocked", "suspended",
+    "taken_down" or "all_suspended".
+
+    A link to an album has an `album_id`, but no `entry_id` or `path`.
     """
 
     link_id: str
     sealed_token: str
     entry_id: str
     name: str
-    # The path is "" while the entry is in the trash.
+    # Empty while the entry is in the trash.
     path: str
     is_folder: bool
     owner_email: str
@@ -73,7 +74,7 @@ class ListedLink:
 
 @dataclass(frozen=True)
 class Subject:
-    """What a link opens: one entry, an album, or several entries. Only one field is set."""
+    """What a link points to: one entry, an album or several entries. Only one field is set."""
 
     entry_id: str = ""
     album_id: str = ""
@@ -82,7 +83,7 @@ class Subject:
 
 @dataclass(frozen=True)
 class LinkFilter:
-    """Selects links for an operator. `user`: an account's ID or e-mail address. "" selects all."""
+    """An admin's filter for links. `user` is an account ID or email address. Empty fields match all links."""
 
     user: str = ""
     link_id: str = ""
@@ -92,13 +93,13 @@ class LinkFilter:
 def create(
     person: Person, subject: Subject, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
 ) -> ListedLink:
-    """Create a link to an entry, to an album, or to several entries, which get an unlisted album of their own.
+    """Create a link to an entry, an album or several entries (which get their own unlisted album).
 
-    `chosen` has the terms that differ from the defaults of `policy`. The token itself is not stored: visitors are
-    looked up by its `digest`, and `sealed_token` is its encrypted form, which lets the owner copy the link again. A
-    link with the access "drop" only receives files, so it cannot show content that was taken down.
+    `chosen` contains the terms that differ from the defaults in `policy`. The token isn't stored in plain text: visits
+    look the link up by `digest`, and `sealed_token` is the encrypted token, which lets the owner copy the link again. A
+    link with "drop" access only receives files, so it can't expose content that was taken down.
 
-    Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and as
+    Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and see
     `albums.create`.
     """
     entry = reach_to_change(person, subject.entry_id).check_own()
@@ -130,15 +131,15 @@ def create(
         raise LinksSuspended
     if terms.access != "drop":
         takedowns.check(link)
-    # A linked video gets its small copy for playback in advance. The videos of a folder or an album get theirs only
-    # when somebody plays them.
+    # Prepare the small playback copy in advance for a directly linked video. Videos in a linked folder or album only
+    # get one when someone plays them.
     if terms.may_read and not terms.max_downloads and entry.version_id and not album_id:
         video_copies.request(entry.version_id, video_copies.LINKED)
     return _recorded(kinds.LinkMade, person, link.link_id)
 
 
 def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> ListedLink:
-    """Change the chosen terms, keep the others, and resume a suspended link.
+    """Update the terms in `chosen`, keep the others, and resume the link if it's suspended.
 
     Raises: LinkUnknown, InvalidField, LinkTooLong.
     """
@@ -152,10 +153,10 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
     if terms == link.terms and link.state != "suspended":
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
-    # The record keeps a restored backup from bringing back the earlier terms.
+    # Record a revocation so that restoring a backup doesn't bring back the old terms.
     revocations.note(Kind.LINK, link.link_id)
-    # An expired link, or one only for uploads, showed nothing. `reopened_at` lets rewinds and restores treat its
-    # visitors as a new audience, who must not see what was deleted or replaced before.
+    # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
+    # as a new audience, who must not see anything that was deleted or replaced earlier.
     has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
     if has_expired or link.terms.access == "drop":
         Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
@@ -163,13 +164,13 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
 
 
 def end(person: Person, link_id: str) -> None:
-    """End a link permanently. Raises: LinkUnknown."""
+    """Disable a link permanently. Raises: LinkUnknown."""
     tree.lock([person.account_id])
     _end(Link.get_by_id(_own(person, link_id).link_id))
 
 
 def end_of_key(account_id: str, key_id: str, **cause: Any) -> None:
-    """End the links that an access key has created. The caller has locked the drive."""
+    """Disable the links that were created with an access key. The drive must be locked."""
     if _end_some((Link.account == account_id) & (Link.key_id == key_id), **cause) == ITEMS_PER_STEP:
         continuations.add(Step.DISABLE_KEY_LINKS, account_id, key_id, cause.get("operator", ""))
 
@@ -204,9 +205,9 @@ def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
 def mine(
     person: Person, entry_id: str, after: Place | None, limit: int, album_id: str = ""
 ) -> tuple[list[ListedLink], Place | None]:
-    """Return a page of the person's links, the newest first, and the `after` of the next page or None.
+    """Return a page of the person's links, newest first, and the cursor for the next page (or None).
 
-    `entry_id` selects the links to one entry, and `album_id` those to an album. Raises: Missing, OwnerOnly.
+    `entry_id` or `album_id` limits the result to links to that entry or album. Raises: Missing, OwnerOnly.
     """
     wanted = Link.account == person.account_id
     if entry_id:
@@ -219,7 +220,7 @@ def mine(
 
 
 def everybodys(selected: LinkFilter, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
-    """Return a page as `mine` does, for an operator. Raises: UserUnknown."""
+    """Return a page of links from any account for an admin, paginated like `mine`. Raises: UserUnknown."""
     return _page(_condition(selected), after, limit)
 
 
@@ -230,7 +231,7 @@ def with_owners() -> Any:
 
 
 def described(link: Link) -> str:
-    """Return what a link opens, as its owner knows it: a path, or the name of an album."""
+    """Return the name that the owner knows a link's target by: its path, or the album's name."""
     return str(link.album.name) if link.album else tree.visible_path(link.entry_id)
 
 
@@ -239,11 +240,11 @@ def terms_of(link: Link | LinkTerms) -> LinkTerms:
 
 
 def state_of(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
-    """Return the state of a link from the columns of its row and of its owner's account.
+    """Return a link's state, based on its row and its owner's account row.
 
-    The first reason why the link does not work wins. "blocked" means a closed or disabled owner. "taken_down" and
-    "all_suspended" are an operator's decisions about this link and about all links of the account. "suspended" follows
-    the restore of a backup. `is_live` says that the entry is not deleted.
+    If there are several reasons why the link doesn't work, the first one wins. "blocked" means that the owner's account
+    is closed or disabled. "taken_down" is an admin's decision about this link, and "all_suspended" about all of the
+    account's links. "suspended" is set after a backup is restored. `is_live` means that the entry hasn't been deleted.
     """
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"
@@ -283,9 +284,9 @@ def _condition(selected: LinkFilter) -> Any:
 
 
 def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
-    """Return a page of the links that match a condition, the newest first, and the next `after` (None at the end).
+    """Return a page of matching links, newest first, and the next cursor (None at the end).
 
-    A page may be short, because long paths can fill a reply, and links to permanently deleted entries are left out.
+    A page may be short, because long paths can fill the response and links to permanently deleted entries are omitted.
     """
     if after is not None:
         wanted &= (Link.created_at <= after[0]) & ((Link.created_at < after[0]) | (Link.link_id < after[1]))
@@ -309,7 +310,7 @@ def _listed(found: Sequence[Link]) -> list[ListedLink]:
 
 
 def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
-    """Convert a link's row for a list. `names` is its entry's path, or None if that is in the trash."""
+    """Convert a row to a `ListedLink`. `names` is the entry's path, or None if the entry is in the trash."""
     return ListedLink(
         link_id=link.link_id,
         sealed_token=link.sealed_token,
@@ -332,7 +333,7 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
 
 
 def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> ListedLink:
-    """Record the event `kind` for a link that was just created or changed, and return the link as it is now."""
+    """Record a `kind` event for a link that was just created or changed, and return the updated link."""
     link = _own(person, link_id)
     terms = link.terms
     event = kind(
@@ -357,9 +358,9 @@ def _end_some(condition: Any, **cause: Any) -> int:
 
 
 def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None:
-    """Delete a link and record its end, also as a revocation, so that a restored backup does not bring it back.
+    """Delete a link, and record an event and a revocation so that restoring a backup won't bring it back.
 
-    `operator` and `visitor` say who ended it and from where, if that was an operator.
+    If an admin disabled the link, `operator` and `visitor` say who it was and where the request came from.
     """
     entry_id = "" if link.album_id else link.entry_id
     is_invitation = terms_of(link).is_invitation

@@ -1,4 +1,4 @@
-"""Define the tables of public links and albums."""
+"""The database tables for public links and albums."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from cloudgrpc.meta.models import Table
 
 
 class Album(Table):
-    """Files and folders from anywhere in one drive."""
+    """A collection of files and folders from anywhere in one drive."""
 
     account_id: str
     album_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     name = TextField()
-    # The album was made for a link, and only its owner sees its name.
+    # Whether the album was created just for a link, in which case only its owner sees its name.
     is_selection = BooleanField()
     created_at = BigIntegerField()
-    # This folder receives the files that visitors add. It is "" before the first one, and the folder may be gone.
+    # The folder that receives visitors' uploads, or "" before the first upload. The folder may have been deleted.
     folder_id = TextField(default="")
 
     class Meta:
@@ -35,15 +35,15 @@ class Album(Table):
 
 
 class AlbumMember(Table):
-    """An entry in an album of its owner."""
+    """An entry in one of its owner's albums."""
 
     entry_id: str
     member_id = TextField(primary_key=True)
     album = ForeignKeyField(Album, on_delete="CASCADE", index=False)
     entry = ForeignKeyField(Entry, on_delete="CASCADE", index=False)
-    # Members are numbered from 1, with gaps. The number gives their order, and visitors name a member by it.
+    # Members are numbered from 1, possibly with gaps. The number sets their order and identifies them to visitors.
     number = IntegerField()
-    # The album's links have shown the entry only since then, see `files.audiences`.
+    # When the album's links started showing the entry. See `files.audiences`.
     added_at = BigIntegerField(default=0)
 
     class Meta:
@@ -51,54 +51,55 @@ class AlbumMember(Table):
 
 
 class Link(Table):
-    """Anybody's permission to use an entry and everything below it. An expired link stays, and can be extended.
+    """Public access to an entry and everything under it. An expired link is kept, and can be extended.
 
-    An invitation link opens nothing to visitors. It gives a share to signed-in people, and `visits` counts them.
+    An invitation link shows nothing to visitors. Instead it grants a share to signed-in users, who are counted in
+    `visits`.
     """
 
     account_id: str
     entry_id: str
     album_id: str | None
-    # This ID identifies the link in lists and events, but gives no access.
+    # The ID used in lists and events. It doesn't grant access.
     link_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
-    # This account owns the entry.
+    # The entry's owner.
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This is the digest of the token.
+    # The digest of the token.
     digest = TextField(unique=True)
-    # The encrypted token lets the owner copy the link again. Its key is not in the database.
+    # The encrypted token, so that the owner can copy the link again. The encryption key isn't in the database.
     sealed_token = TextField()
     access = TextField(constraints=[Check("access IN ('read', 'upload', 'drop', 'join_read', 'join_write')")])
     # The label is never shown to visitors.
     label = TextField()
-    # This is "" if the link has no password.
+    # Empty if the link has no password.
     password_hash = TextField()
-    # With 0, there is no limit.
+    # 0 means unlimited.
     max_downloads = IntegerField()
     max_upload_bytes = BigIntegerField()
-    # The owner gets mail about the files that arrive.
+    # Whether to email the owner about uploaded files.
     notify = BooleanField()
     created_at = BigIntegerField()
-    # This is null if the link does not expire.
+    # Null if the link never expires.
     until_at = BigIntegerField(null=True)
     last_used_at = BigIntegerField(null=True)
     visits = BigIntegerField(default=0)
     downloads = BigIntegerField(default=0)
     uploads = BigIntegerField(default=0)
-    # Deleting the files does not lower this count.
+    # Deleting the uploaded files doesn't reduce this total.
     uploaded_bytes = BigIntegerField(default=0)
-    # An operator suspends links after a restore. The link gives no access meanwhile.
+    # Set when an admin suspends links after a restore. A suspended link grants no access.
     is_suspended = BooleanField(default=False)
-    # If this is set, the link opens the album's members and nothing else. `entry` is then the owner's root folder.
+    # If set, the link shows only the album's members, and `entry` is the owner's root folder.
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
-    # Visitors get pictures and videos without the place where they were taken.
+    # Whether to strip the location from pictures and videos that visitors download.
     hide_position = BooleanField(default=False)
-    # This access key created the link, and may have ended since. It is "" if a session created the link.
+    # The access key that created the link, or "" if a session did. The key may no longer be valid.
     key_id = TextField(default="")
     sent_bytes = BigIntegerField(default=0)
-    # An operator has taken the link down, and only an operator can undo that.
+    # Whether an admin has taken the link down. Only an admin can undo this.
     is_taken_down = BooleanField(default=False)
-    # When it last began to show its entry again, after it had expired or was for uploads only. See `files.audiences`.
+    # When the link last started showing its entry again after being expired or upload-only. See `files.audiences`.
     reopened_at = BigIntegerField(default=0)
 
     class Meta:
@@ -106,17 +107,17 @@ class Link(Table):
 
 
 class LinkDownload(Table):
-    """A counted download, by which its visitor is recognized when they resume it."""
+    """A counted download, used to recognise the visitor when they resume it."""
 
     link = ForeignKeyField(Link, on_delete="CASCADE")
-    # This is a keyed digest of a browser's cookie, or of the content together with a cookie or an address.
+    # A keyed digest of the browser's cookie, or of the content ID combined with a cookie or IP address.
     visitor = TextField()
     began_at = BigIntegerField(index=True)
-    # This is the ID of the version, or of the folder of an archive. It is "" in the row of a browser.
+    # The version ID, or the folder ID for an archive. Empty in a row that identifies a browser.
     content = TextField(default="")
-    # There can be several, because people without cookies share the row of their address.
+    # Can be more than 1, because people without cookies share the row for their IP address.
     downloads = BigIntegerField(default=1)
-    # The bytes are counted only while the link has a limit.
+    # Only counted while the link has a download limit.
     sent_bytes = BigIntegerField(default=0)
 
     class Meta:
@@ -124,16 +125,16 @@ class LinkDownload(Table):
 
 
 class Report(Table):
-    """What visitors said about a link. It outlives the link, so that its owner cannot end it."""
+    """Visitors' reports about a link. The row outlives the link, so that the owner can't get rid of it."""
 
     account_id: str
     link_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This is the path or the album of the link.
+    # The link's path or album name.
     name = TextField()
-    # These are the latest notes, one on each line.
+    # The latest notes, one per line.
     notes = TextField(default="")
-    # The count is 0 if only an operator has acted.
+    # 0 if an admin has acted without any report from a visitor.
     count = BigIntegerField(default=0)
     reported_at = BigIntegerField()
     is_open = BooleanField(default=False)
@@ -141,27 +142,27 @@ class Report(Table):
 
 
 class ReportedFile(Table):
-    """The content that a file had when a visitor reported it, or a folder with it. It outlives file and link."""
+    """A file's content when a visitor reported it or a folder containing it. The row outlives the file and the link."""
 
     reported_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
     link_id = TextField(index=True)
-    # The page from which the report was sent, as a path below the link.
+    # The page that the report was sent from, as a path within the link.
     path = TextField()
     entry_id = TextField()
-    # These two are as in TakenDown.
+    # `size_bytes` and `digest` have the same meaning as in `TakenDown`.
     size_bytes = BigIntegerField()
     digest = TextField()
 
 
 class TakenDown(Table):
-    """A content that no link of the account gives any more."""
+    """Content that none of the account's links may serve any more."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     size_bytes = BigIntegerField()
-    # The digest is not encrypted. It is "" if it was only claimed.
+    # The unencrypted digest, or "" if it was only claimed by the uploader.
     digest = TextField()
-    # This is the link that was reported.
+    # The link that was reported.
     link_id = TextField()
 
     class Meta:

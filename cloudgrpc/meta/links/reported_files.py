@@ -1,10 +1,10 @@
-"""Find the contents that the takedown of a link must block, and no others.
+"""Work out exactly which content to block when a link is taken down.
 
-Hours pass between a report and the operator's decision. Meanwhile the owner can overwrite, move or delete the file. So
-each report takes a snapshot of the sizes and digests at the path from which it was sent. A takedown blocks that
-snapshot, and every version that the files at these paths have had since the link was made.
+Hours can pass between a report and the admin's decision, during which the owner can overwrite, move or delete the file.
+So each report takes a snapshot of the sizes and digests at the reported path. A takedown blocks that snapshot, plus
+every version that the files at those paths have had since the link was created.
 
-Paths begin at the link, as in its addresses. The first part of a path in an album is the member's number.
+Paths are relative to the link, as in its URLs. In an album, the first path segment is the member number.
 """
 
 from __future__ import annotations
@@ -27,24 +27,25 @@ if TYPE_CHECKING:
 
 WHOLE_LINK = "/"
 
-# Anybody can send a report, so the snapshots of a link's folders are limited. Its takedown still finds the further
+# Anyone can send a report, so the folder snapshots for each link are capped. A takedown still finds the remaining
 # files, unless they have left the folder by then.
 MAX_SNAPSHOT_FILES = 1000
 
 
 @dataclass(frozen=True)
 class _Target:
-    """A path below a link, as the owner spells it, with the entries that are there now."""
+    """A path within a link, in the owner's spelling, and the entries that are currently there."""
 
     path: str
     entry_ids: list[str]
 
 
 def remember(link: Link, path: str) -> None:
-    """Take the snapshot for a report. A path that does not exist stands for the whole link, and reveals nothing.
+    """Take the snapshot for a report.
 
-    The snapshot has the size and the digest of each file's newest version at or below `path`. What an earlier report of
-    that path has recorded is not added again. A link that only receives files ("drop") shows nothing.
+    The snapshot contains the size and digest of the newest version of each file at or under `path`, except those
+    already recorded by an earlier report of that path. A path that doesn't exist is treated as the whole link, so it
+    reveals nothing. An upload-only ("drop") link shows no files, so it gets no snapshot.
     """
     if link.access == "drop":
         return
@@ -52,7 +53,7 @@ def remember(link: Link, path: str) -> None:
     earlier = _snapshot(link.link_id)
     known = {(row.entry_id, _content_in(row)) for row in earlier if row.path == target.path}
 
-    # Beyond the limit, each report still adds one file, so that a report of a single file always counts.
+    # Even over the limit, each report adds one file, so that reporting a single file always works.
     limit = max(1, MAX_SNAPSHOT_FILES - len(earlier))
     newest_ids = tree.entries_of(tree.below(Entry.entry_id.in_(target.entry_ids)), Entry.version_id)
     for version in list(Version.select().where(Version.version_id.in_(newest_ids)).limit(limit)):
@@ -74,7 +75,7 @@ def forget(link_id: str) -> None:
 
 
 def paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
-    """Return the paths that visitors have reported, sorted. The list of any other link is empty."""
+    """Return the sorted reported paths by link ID. Any other link maps to an empty list."""
     query = ReportedFile.select(ReportedFile.link_id, ReportedFile.path).where(ReportedFile.link_id.in_(link_ids))
     found = defaultdict(list)
     for link_id, path in sorted(rows(query.distinct())):
@@ -83,9 +84,9 @@ def paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
 
 
 def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[str]) -> set[Content]:
-    """Return the contents at the paths that the operator chose, or else at the reported ones, or else of all files.
+    """Return the content at the paths the admin chose, falling back to the reported paths, then to all files.
 
-    `link` is None if the owner has ended it. Raises: InvalidField for an unknown path, or if no content is known.
+    `link` is None if the owner has disabled it. Raises: InvalidField for an unknown path, or if no content is known.
     """
     snapshot = _snapshot(link_id)
     if link is None and not snapshot:
@@ -125,9 +126,9 @@ def _whole_link(link: Link) -> _Target:
 
 
 def _find(link: Link, path: str) -> _Target | None:
-    """Return what is at a path below the link, also if the link's folder is in the trash.
+    """Return what is at a path within the link, even if the link's folder is in the trash.
 
-    Return None if nothing is there. The result has the path in one spelling, so that reports of the same file agree.
+    Return None if nothing is there. The returned path is normalised, so that reports of the same file match.
     """
     names = [name for name in tree.without_nul(path).split("/") if name]
     if not names:
@@ -161,7 +162,7 @@ def _files_below(entry_ids: Sequence[str]) -> set[str]:
 
 
 def _contents_since_creation(link: Link, file_ids: Collection[str]) -> set[Content]:
-    """Return what these files contained when the link was made, and at any time since."""
+    """Return everything these files have contained since the link was created, including at its creation."""
     at_creation: dict[str, Version] = {}
     later = []
     for batch in tree.batches(list(file_ids)):

@@ -1,7 +1,7 @@
-"""Keep the moderation queue of public links: visitors report a link, and an operator decides about it.
+"""The moderation queue for public links: visitors report a link, and an admin decides what to do.
 
-A link has at most one report, which collects the notes of all visitors. The report also holds the operator's decision,
-and outlives the link, so that an owner cannot escape a takedown by ending the link.
+A link has at most one report, which collects the notes from all visitors. The report also stores the admin's decision
+and outlives the link, so that an owner can't escape a takedown by disabling the link.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
 
 MAX_LISTED = 200
 
-# A report keeps this many of its first notes and as many of its latest. So a flood of notes cannot push out the one
-# that opened the report.
+# The number of notes kept at each end (oldest and newest), so that a flood of notes can't push out the one that opened
+# the report.
 NOTES_AT_EACH_END = 5
 
 
 @dataclass(frozen=True)
 class ListedReport:
-    """A report with its `account`, and the paths below the link from which visitors sent it."""
+    """A report with its `account`, and the paths within the link that visitors reported."""
 
     report: Report
     paths: list[str]
@@ -45,7 +45,7 @@ class ListedReport:
 
 @dataclass(frozen=True)
 class Decision:
-    """What an operator decides. The fields are those of HandleReportRequest."""
+    """An admin's decision about a link. The fields match those of HandleReportRequest."""
 
     action: str
     reason: str = ""
@@ -54,17 +54,17 @@ class Decision:
 
 @dataclass(frozen=True)
 class Handled:
-    """The link of a decision, and how many contents its takedown blocks now."""
+    """The link that a decision applied to, and how many content items its takedown now blocks."""
 
     link_id: str
     blocked_count: int
 
 
 def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
-    """Open the report of a working link, and add a visitor's note about a path. Raises: LinkEnded, TooManyCalls.
+    """Open the report for a working link and add a visitor's note. Raises: LinkEnded, TooManyCalls.
 
-    `digest` is that of the link's token. `limits` are the rate limits that the report uses up. This also takes a
-    snapshot of the contents at `path`, so that a takedown blocks them even if the owner changes the files.
+    `digest` is the digest of the link's token, and `limits` are the rate limits that the report counts against. This
+    also takes a snapshot of the content at `path`, so that a takedown blocks it even if the owner changes the files.
     """
     found, _ = links.everybodys(links.LinkFilter(digest=digest), after=None, limit=1)
     if not found or found[0].state not in {"active", "used_up"}:
@@ -81,16 +81,18 @@ def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
     change = Report.update(notes="\n".join(notes), count=Report.count + 1, is_open=True, reported_at=now())
     change.where(Report.link_id == report.link_id).execute()
 
-    # The owner may have ended the link while this transaction waited for the lock.
+    # The owner may have disabled the link while this transaction was waiting for the lock.
     link = _link_of(report)
     if link:
         reported_files.remember(link, path)
 
 
 def listed(user: str) -> list[ListedReport]:
-    """Return the open reports and then the latest others, of one account or for "" of all. Raises: UserUnknown.
+    """Return the open reports, then the latest closed ones, for one account or all ("").
 
-    Accounts take turns (round robin). Otherwise an owner could bury all other reports under those of their own links.
+    Accounts are interleaved round robin. Otherwise an owner could bury all other reports by reporting their own links.
+
+    Raises: UserUnknown.
     """
     turn = fn.ROW_NUMBER().over(partition_by=[Report.account, Report.is_open], order_by=[Report.reported_at.desc()])
     wanted = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
@@ -105,10 +107,10 @@ def count_open() -> int:
 
 
 def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Handled:
-    """Carry out an operator's decision about a link, and record it. Raises: LinkUnknown, InvalidField.
+    """Apply and record an admin's decision about a link. Raises: LinkUnknown, InvalidField.
 
-    "take_down" and "restore" stop and revive this link, and block and unblock its contents. "suspend" and "resume" act
-    on all links of its owner. "dismiss" closes the report. "review" only checks that the operator may open the link.
+    "take_down" stops the link and blocks its content, and "restore" undoes that. "suspend" and "resume" apply to all of
+    the owner's links. "dismiss" closes the report. "review" only checks that the admin may open the link.
     """
     link_id = (
         tree.without_nul(selected.link_id) or Link.select(Link.link_id).where(Link.digest == selected.digest).scalar()
@@ -140,9 +142,9 @@ def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Han
 
 
 def follow_links() -> None:
-    """Make reports and blocked contents agree with the links' own `is_taken_down`, after the restore of a backup.
+    """Sync reports and blocked content with each link's `is_taken_down` after a backup is restored.
 
-    A link may have been taken down or restored after that backup was made.
+    A link may have been taken down or reinstated since the backup was made.
     """
     taken_down_ids = Report.select(Report.link_id).where(Report.is_taken_down)
     disagreeing = Link.select().where(Link.is_taken_down != Link.link_id.in_(taken_down_ids))
@@ -155,7 +157,7 @@ def follow_links() -> None:
 
 
 def _check_reviewable(report: Report) -> None:
-    """Check that an operator may open the link, for which a visitor must have reported it. Raises: InvalidField."""
+    """Check that an admin may open the link, which requires a visitor's report. Raises: InvalidField."""
     is_pending = report.is_open or report.is_taken_down or report.account.are_links_suspended
     if not (_link_of(report) and report.count and is_pending):
         raise InvalidField(field="link", reason="must exist and have a report that hasn't been dismissed")
@@ -168,7 +170,7 @@ def _dismiss(report: Report) -> None:
 
 
 def _take_down(report: Report, decision: Decision) -> None:
-    """Stop a link. If it is stopped already, only change its blocked contents, and only if paths are given."""
+    """Take a link down. If it's already down, just update its blocked content when paths are given."""
     if not report.is_taken_down or decision.paths:
         _block(report, decision.paths)
     if not report.is_taken_down:
@@ -228,7 +230,7 @@ def _link_of(report: Report) -> Link | None:
 
 
 def _lock_report(link_id: str) -> Report:
-    """Lock the owner's drive, and return the link's report, which is created if needed. Raises: LinkUnknown."""
+    """Lock the owner's drive and return the link's report, creating it if needed. Raises: LinkUnknown."""
     report_or_link = Report.get_or_none(Report.link_id == link_id) or Link.get_or_none(Link.link_id == link_id)
     if report_or_link is None:
         raise LinkUnknown

@@ -1,8 +1,8 @@
-"""Keep an owner from publishing again what an operator took down.
+"""Prevent an owner from republishing content that an admin took down.
 
-Each account has a blocklist of contents. A content is known by its size and digest, so it is recognized under any name,
-in a copy, in a new upload and after a rewind. A digest that only its sender has claimed may be a lie, so the size alone
-decides for such a version.
+Each account has a blocklist. Content is identified by its size and digest, so it's recognised under any name, in a
+copy, in a new upload and after a rewind. A digest that was only claimed by the uploader may be false, so such versions
+are matched by size alone.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ class Content:
 
 
 def content_of(account_id: str, version: Version) -> Content:
-    """Return the content of one of the account's versions. A digest that is only claimed becomes UNKNOWN_DIGEST."""
+    """Return the size and digest of an account's version. A merely claimed digest becomes `UNKNOWN_DIGEST`."""
     digest = digests.trusted_digest(version, sealing.wrapped_of(account_id), person=None)
     return Content(version.size_bytes, digest)
 
 
 def replace(account_id: str, link_id: str, contents: Iterable[Content]) -> None:
-    """Set the contents that the takedown of one link blocks. An empty file is never blocked."""
+    """Set the content that a link's takedown blocks. Empty files are never blocked."""
     TakenDown.delete().where(TakenDown.account == account_id, TakenDown.link_id == link_id).execute()
     for content in contents:
         if content.size_bytes:
@@ -47,12 +47,12 @@ def replace(account_id: str, link_id: str, contents: Iterable[Content]) -> None:
 
 
 def count(account_id: str, link_id: str) -> int:
-    """Return how many contents the takedown of one link blocks."""
+    """Return the number of content items that a link's takedown blocks."""
     return int(TakenDown.select().where(TakenDown.account == account_id, TakenDown.link_id == link_id).count())
 
 
 def linked_entries(link: Link) -> list[str]:
-    """Return the ID of a link's file or folder, or those of its album's members. They may be in the trash."""
+    """Return the ID of the linked file or folder, or the IDs of the album's members, even if trashed."""
     if not link.album_id:
         return [link.entry_id]
     members = AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == link.album_id)
@@ -60,21 +60,21 @@ def linked_entries(link: Link) -> list[str]:
 
 
 def check(link: Link) -> None:
-    """Check that a link gives nothing that was taken down. Raises: ContentTakenDown."""
+    """Check that a link doesn't expose anything that was taken down. Raises: ContentTakenDown."""
     if _has_blocklist(link.account_id):
         check_below(link.account_id, linked_entries(link))
 
 
 def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
-    """Check that nothing in these files and folders of an account was taken down. Raises: ContentTakenDown.
+    """Check that nothing in these files and folders was taken down. Raises: ContentTakenDown.
 
-    Only the newest versions count. Their sizes are compared first, so that few digests must be decrypted.
+    Only the newest versions are checked. Sizes are compared first, so that few digests need to be decrypted.
     """
     if not _has_blocklist(account_id):
         return
     blocked_sizes = TakenDown.select(TakenDown.size_bytes).where(TakenDown.account == account_id)
     for batch in tree.batches(entry_ids):
-        # An entry without a parent is in the trash, where it gives nothing.
+        # An entry without a parent is in the trash, so it isn't served.
         below = tree.below(Entry.entry_id.in_(batch) & Entry.parent.is_null(False))
         newest_ids = tree.entries_of(below, Entry.version_id)
         suspects = Version.select().where(Version.version_id.in_(newest_ids), Version.size_bytes.in_(blocked_sizes))
@@ -84,7 +84,7 @@ def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
 
 
 def among(files: Sequence[File]) -> list[File]:
-    """Return the files whose content is on the blocklist of their owner."""
+    """Return the files whose content is on their owner's blocklist."""
     owners = {file.owner_id for file in files}
     owners_with_blocklist = {owner_id for owner_id in owners if _has_blocklist(owner_id)}
     found = []

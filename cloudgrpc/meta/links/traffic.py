@@ -1,7 +1,7 @@
-"""Count the bytes that go to strangers, for each link and account.
+"""Count public download traffic per link and per account.
 
-An account has a total, and a fixed-window counter for the current UTC day. Nothing resets that counter at midnight:
-its row names the day, and the count of an earlier day is read as 0.
+Each account has a running total and a fixed-window counter for the current UTC day. The counter isn't reset at
+midnight: the row stores which day it belongs to, and a count from an earlier day is read as 0.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ MAX_BUSIEST = 10
 
 @dataclass(frozen=True)
 class Payer:
-    """The account against whose daily allowance a response counts, as it was at `read_at`.
+    """The account whose daily allowance a response counts against, as of `read_at`.
 
-    `link_id` is the link that also counts the bytes, or "" for a player's address.
+    `link_id` is the link that the bytes are also counted for, or "" for a streaming URL.
     """
 
     account_id: str
@@ -54,9 +54,9 @@ def payer(account_id: str, link_id: str) -> Payer:
 
 
 def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
-    """Add sent bytes to an account and its links. Return whether today's bytes have reached twice the daily allowance.
+    """Add sent bytes to an account and its links. Return whether today's total is at least twice the allowance.
 
-    The owner gets a mail when the allowance is reached. `allowance_of(quota_bytes)` returns the daily allowance, or 0
+    The owner gets an email when the allowance is reached. `allowance_of(quota_bytes)` returns the daily allowance, or 0
     for no limit.
     """
     today = now() // DAY_US
@@ -80,7 +80,7 @@ def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Calla
 
 
 def busiest(user: str) -> list[AccountTraffic]:
-    """Return the traffic of one account, or for "" of those that sent most today. Raises: UserUnknown."""
+    """Return one account's traffic, or today's busiest accounts if `user` is "". Raises: UserUnknown."""
     today_bytes = _bytes_on(now() // DAY_US)
     wanted = Account.account_id == users.find(user).account_id if user else Account.link_bytes > 0
     query = Account.select(Account.email, today_bytes, Account.link_bytes).where(wanted, users.IS_NOT_REMOVED)
@@ -89,7 +89,7 @@ def busiest(user: str) -> list[AccountTraffic]:
 
 
 def _bytes_on(day: int) -> Any:
-    """Return the SQL for what an account has sent on this day."""
+    """Return the SQL expression for the bytes that an account has sent on `day`."""
     return Case(Account.link_day, [(day, Account.link_day_bytes)], 0)
 
 

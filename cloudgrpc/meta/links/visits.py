@@ -30,40 +30,40 @@ from cloudgrpc.meta.links.traffic import Payer
 if TYPE_CHECKING:
     from cloudgrpc.core.files.link_downloads import Portion
 
-# For this long, all files that a browser fetches count as one download.
+# All files that a browser fetches within this window count as one download.
 SAME_US = DAY_US
 
-# For this long, a counted download can be resumed without counting again.
+# How long a counted download can be resumed without being counted again.
 RESUME_US = 7 * DAY_US
 
-# One address has only this many visits or unlimited downloads counted, so that nobody can fill the database.
+# The cap on counted visits, and downloads from unlimited links, per IP address, so that no one can fill the database.
 COUNTED_PER_HOUR = 1000
 
 
 @dataclass(frozen=True)
 class Guest:
-    """A visitor as a `Person`: they reach the owner's entry `root_id` with its contents, and no shares.
+    """A visitor as a `Person`. They can access the owner's entry `root_id` and its contents, but no shares.
 
-    If `root_id` is an album, they reach its members instead.
+    If `root_id` is an album, they can access its members instead.
     """
 
     account_id: str
     root_id: str
     link_id: str = ""
-    # The link had this hash when the visitor was let in.
+    # The link's password hash at the time the visitor was given access.
     password_hash: str = field(default="", repr=False)
     email: str = ""
     key: None = None
     is_of_album: bool = False
-    # The link had this setting when the visitor was let in.
+    # The link's setting at the time the visitor was given access.
     hide_position: bool = False
-    # An operator may review a reported link, whatever its state is.
+    # An admin may review a reported link in any state.
     is_operator: bool = False
 
 
 @dataclass(frozen=True)
 class OpenLink:
-    """A link that works, at least for those who began a download before it was used up."""
+    """A working link. If it's used up, it only works for visitors who had already started a download."""
 
     link_id: str
     guest: Guest
@@ -75,21 +75,21 @@ class OpenLink:
     upload_left_bytes: int
     asked_at: int
     payer: Payer
-    # The link opens several entries, and has no name.
+    # Whether the link points to several entries, in which case it has no name.
     is_selection: bool = False
 
 
 @dataclass(frozen=True)
 class Downloader:
-    """What a visitor is recognized by, as keyed digests."""
+    """The keyed digests that identify a downloading visitor."""
 
-    # This is the digest of the visitor's cookie, or "" without one.
+    # The digest of the visitor's cookie, or "" if they have none.
     browser: str
-    # This is the digest of the content together with the visitor's cookie, or else with the visitor's address.
+    # The digest of the content ID combined with the visitor's cookie, or with their IP address if they have no cookie.
     resumer: str
-    # This is no digest, but the ID of the version or folder.
+    # The version or folder ID (not a digest).
     content: str
-    # The visitor names the content's entity tag, which only a download can have revealed.
+    # Whether the visitor sent the content's ETag, which they can only know from an earlier download.
     has_tag: bool = False
 
 
@@ -104,10 +104,10 @@ class _Row(LinkTerms):
     downloads: int
     uploads: int
     uploaded_bytes: int
-    # This is the name of the album, or else of the entry.
+    # The album's name if there is an album, and otherwise the entry's name.
     name: str
     is_selection: bool
-    # This field and the following ones describe the owner.
+    # The remaining fields come from the owner's account.
     root_id: str
     full_name: str
     closes_at: int | None
@@ -119,27 +119,27 @@ class _Row(LinkTerms):
 
 
 def find(digest: str) -> OpenLink:
-    """Return the link with this token's digest. Raises: LinkEnded, whatever the reason."""
+    """Return the link for a token's digest. Raises: LinkEnded, whatever the reason it doesn't work."""
     return _open(_by_digest(digest))
 
 
 def find_by_id(link_id: str) -> OpenLink:
-    """Return the present state of a link. Raises: LinkEnded."""
+    """Return a link's current state. Raises: LinkEnded."""
     return _open(_by_id(link_id))
 
 
 def find_to_review(link_id: str) -> OpenLink:
-    """Return a link without its password and limit, and also if it does not work. Raises: LinkEnded."""
+    """Return a link for review, ignoring its state, password and download limit. Raises: LinkEnded."""
     link = _by_id(link_id)
     access = "drop" if link and link.access == "drop" else "read"
     return _open(link and replace(link, access=access, password_hash="", max_downloads=0), is_operator=True)
 
 
 def check_still_open(guest: Guest, *, is_upload: bool) -> None:
-    """Check during a transfer that the link still allows it, with the same password or none. Raises: LinkEnded.
+    """Check that the link still allows a running transfer and has no new password. Raises: LinkEnded.
 
-    A download also ends if the owner has meanwhile chosen to hide where pictures were taken, because it began with that
-    information in it.
+    A download is also aborted if the owner has since chosen to hide locations, because it started with the location
+    included.
     """
     link = (find_to_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
@@ -156,23 +156,23 @@ def count_visit(link_id: str, host: str) -> None:
 
 
 def has_begun(link_id: str, who: Downloader) -> bool:
-    """Return whether a download of this browser was counted within a day."""
+    """Return whether a download was counted for this browser within the last day."""
     return bool(who.browser and _download(link_id, who.browser, now() - SAME_US))
 
 
 def may_continue(link_id: str, who: Downloader) -> bool:
-    """Return whether a counted download may be this visitor's, whatever is left of it."""
+    """Return whether a counted download may belong to this visitor, however much of it is left."""
     return has_begun(link_id, who) or bool(_earlier(link_id, who))
 
 
 def count_download(link_id: str, who: Downloader, portion: Portion, host: str, first_bytes: int) -> str:
-    """Count a download against the link's limit, unless the request continues one. Count `first_bytes` as sent.
+    """Count a download against the link's limit, unless the request continues an earlier one.
 
-    `portion` is the range of bytes that the response will send. All files that one browser fetches within a day count
-    as one download, but fetching the same file too often counts again. Without a limit, the count is only a statistic,
-    which skips resumed downloads and floods from one `host`.
+    `first_bytes` is counted as sent. `portion` is the byte range that the response will send. All files that one
+    browser fetches within a day count as one download, but fetching the same file too often counts again. If the link
+    has no limit, the count is only a statistic, and it skips resumed downloads and floods from one `host`.
 
-    Return the key of the visitor's row, under which `count_sent` counts more bytes. Raises: LinkEnded, LinkUsedUp.
+    Return the key of the visitor's row, to pass to `count_sent`. Raises: LinkEnded, LinkUsedUp.
     """
     _lock(link_id)
     link = find_by_id(link_id)
@@ -185,7 +185,7 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
         if limit and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
             count_sent(link_id, name, first_bytes, portion.size_bytes)
             return name
-    # In the remaining case, the portion is a further file of a download that this browser has begun.
+    # If this condition is false, the request is for another file in a download that this browser already started.
     if not is_same_day or who.resumer in earlier:
         _count_new(link, who)
     _remember(link_id, who.resumer, who.content, first_bytes, now())
@@ -193,7 +193,7 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
 
 
 def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> None:
-    """Count bytes that a download is about to send. Raises: LinkUsedUp if it has sent too many, LinkEnded."""
+    """Count bytes that a download is about to send. Raises: LinkUsedUp if it has sent too much, LinkEnded."""
     is_theirs = (LinkDownload.link == link_id) & (LinkDownload.visitor == name)
     row = locked(LinkDownload.select().where(is_theirs)).first()
     if row is None or not Sent(row.downloads, row.sent_bytes).has_left(more_bytes, size_bytes):
@@ -202,9 +202,10 @@ def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> Non
 
 
 def _count_new(link: OpenLink, who: Downloader) -> None:
-    """Count one more download of a link, and remember the browser. Raises: LinkUsedUp if none is left.
+    """Count a new download and remember the browser. Raises: LinkUsedUp if there are no downloads left.
 
-    If that was the last one, the owner gets an event, and a revocation keeps a restored backup from reopening the link.
+    If this was the last allowed download, record an event for the owner, and a revocation so that restoring a backup
+    won't reopen the link.
     """
     link_id = link.link_id
     limit = link.terms.max_downloads
@@ -221,10 +222,10 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
 
 
 def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
-    """Check that a link works, and return it with the `Guest` as whom its visitor reads. Raises: LinkEnded.
+    """Check that a link works, and return it with the `Guest` that its visitor acts as. Raises: LinkEnded.
 
-    A link that is used up still opens, so that downloads can be resumed. An invitation link (JOINS) opens nothing to
-    visitors. With `is_operator`, the link opens in any state, for the review of a report.
+    A used-up link still opens, so that downloads can be resumed. Visitors can't open an invitation link (`JOINS`). With
+    `is_operator`, the link opens in any state, so that an admin can review a report.
     """
     moment = now()
     state = link and state_of(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
@@ -306,17 +307,17 @@ def _is_worth_counting(link_id: str, what: str, host: str) -> bool:
 
 
 def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
-    """Return the counted download of this content that the visitor may be resuming, by the key of its row.
+    """Return the counted download of this content that the visitor may be resuming, keyed by its row key.
 
-    That is their own, if they have one. A visitor who is not recognized, but names the content's ETag, must have begun
-    a download, and gets the one that has sent the least. The result has one item or none.
+    The visitor's own download is preferred. An unrecognised visitor who knows the content's ETag must have started a
+    download, so they get the one that has sent the fewest bytes. The result has at most one item.
     """
     since = now() - RESUME_US
     if own := _download(link_id, who.resumer, since):
         return {who.resumer: own}
     if not who.has_tag:
         return {}
-    # A download manager has no cookie, and a phone changes its address.
+    # Download managers have no cookie, and phones change their IP address.
     recent = LinkDownload.select().where(LinkDownload.link == link_id, LinkDownload.began_at > since)
     advance = LinkDownload.sent_bytes / LinkDownload.downloads
     row = recent.where(LinkDownload.content == who.content).order_by(advance).first()
@@ -325,7 +326,7 @@ def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
 
 @prepared.change
 def _remember(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> Any:
-    """Create a visitor's row with one download, or add a download and its bytes to it and renew its time."""
+    """Create a visitor's row, or add a download and its bytes to the existing row and update its timestamp."""
     more = {
         LinkDownload.downloads: LinkDownload.downloads + 1,
         LinkDownload.sent_bytes: LinkDownload.sent_bytes + sent_bytes,

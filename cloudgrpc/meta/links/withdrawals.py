@@ -1,13 +1,15 @@
-"""Keep a restore from publishing again what an owner has deleted, or moved out of a link, after the backup.
+"""Prevent a restore from republishing what an owner deleted, or moved out of a link, after the backup was made.
 
-Deleting a file is the commonest way to revoke it. The restore still brings the file back, because it may be meant for
-that. So each withdrawal is recorded as a revocation, and its replay suspends the link until the owner resumes it.
+Deleting a file is the most common way to revoke access to it. The restore still brings the file back, because that may
+be its purpose. So each withdrawal is recorded as a revocation, and replaying it suspends the link until the owner
+resumes it.
 
-Shares are not suspended. The sync apps of their members would delete the folder, with the newer files that the restore
-has lost. A withdrawal from a share is recorded all the same, so that its replay can tell the owner what is back.
+Shares aren't suspended, because their members' sync apps would delete the folder, including the newer files that were
+lost in the restore. A withdrawal from a share is still recorded, so that the replay can tell the owner what is shared
+again.
 
-The subject of such a revocation is the ID of the link or of the shared entry, a space, and the withdrawn entry's ID or
-ANY_ENTRY.
+The subject of such a revocation is the ID of the link or shared entry, then a space, then the withdrawn entry's ID or
+`ANY_ENTRY`.
 """
 
 from __future__ import annotations
@@ -27,12 +29,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Reached
 
-# This stands for a folder with contents. The backup may have those in the link or share although it lacks the folder.
+# The wildcard for a non-empty folder. Its contents may be in the link or share in a backup that lacks the folder.
 ANY_ENTRY = "*"
 
 
 def note_deletion(entry: Reached) -> None:
-    """Record that a live entry leaves all links and shares, before it is deleted. The drive must be locked."""
+    """Record that a live entry is about to be deleted from all its links and shares. The drive must be locked."""
     if _has_links(entry.owner_id):
         link_ids = _links_showing(entry.entry_id)
         if entry.is_folder:
@@ -46,7 +48,7 @@ def note_deletion(entry: Reached) -> None:
 
 
 def note_move(entry: Reached, target: Reached) -> None:
-    """Record which links and shares an entry leaves, before it moves into a folder or onto a file.
+    """Record which links and shares an entry is about to leave by moving into a folder or onto a file.
 
     The drive must be locked.
     """
@@ -56,14 +58,14 @@ def note_move(entry: Reached, target: Reached) -> None:
         remaining_ids = _links_showing(target.entry_id) | set(_links_at([entry.entry_id]))
         _note(Kind.LINKED_FILE, _links_showing(entry.entry_id) - remaining_ids, entry)
 
-    # `path_ids` leads from the top of the drive down to an entry. The entry's own shares move with it.
+    # `path_ids` runs from the drive's root down to the entry. The entry's own shares move with it.
     left_folder_ids = sorted(set(entry.path_ids) - {entry.entry_id, *target.path_ids})
     if left_folder_ids:
         _note(Kind.SHARED_FILE, set(_shared_among(left_folder_ids)), entry)
 
 
 def link_to_suspend(subject: str) -> Link | None:
-    """Return the restored link of a revocation, if it may show the withdrawn entry again and is not yet suspended."""
+    """Return a revocation's restored link, if it may expose the withdrawn entry and isn't suspended yet."""
     link_id, _, entry_id = subject.partition(" ")
     if entry_id != ANY_ENTRY and link_id not in _links_showing(entry_id):
         return None
@@ -72,9 +74,9 @@ def link_to_suspend(subject: str) -> Link | None:
 
 
 def entry_shared_again(subject: str) -> Entry | None:
-    """Return the withdrawn entry of a revocation, if a restored share shows it again.
+    """Return a revocation's withdrawn entry, if a restored share exposes it again.
 
-    For ANY_ENTRY, return the shared entry itself.
+    For `ANY_ENTRY`, return the shared entry itself.
     """
     shared_id, _, entry_id = subject.partition(" ")
     if entry_id == ANY_ENTRY:
@@ -86,7 +88,7 @@ def entry_shared_again(subject: str) -> Entry | None:
 
 
 def _note(kind: Kind, audience_ids: Set[str], entry: Reached) -> None:
-    """Record a revocation for each audience that the entry leaves. An audience is a link, or a shared entry."""
+    """Record a revocation for each audience (a link or a shared entry) that the entry leaves."""
     if not audience_ids:
         return
     has_contents = entry.is_folder and _has_children(entry.entry_id)

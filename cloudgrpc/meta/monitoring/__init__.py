@@ -1,1 +1,1 @@
-"""Calculate the totals of the cluster that operators see."""
+"""Calculate the cluster totals shown to admins."""

@@ -1,4 +1,4 @@
-"""Read in one query whether anything has happened on the drive, and which kinds of jobs are due."""
+"""Check in a single query whether there has been any activity on the server, and which kinds of job are due."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from cloudgrpc.meta.replication.models import AuditNote
 
 @dataclass(frozen=True)
 class Sample:
-    # This changes with each event, segment of the change log, damaged copy, and chunk that a node gains or loses.
+    # Changes with every event, change log segment or damaged copy, and whenever a node gains or loses a chunk.
     fingerprint: tuple[object, ...] = ()
     due_kinds: frozenset[str] = frozenset()
     read_at: int = 0

@@ -1,4 +1,4 @@
-"""Keep what the operator was told, so that a restart or another gateway does not tell it again."""
+"""Store which alerts the admin has been sent, so they aren't repeated after a restart or by another gateway."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import msgspec
 from cloudgrpc.core.monitoring.alerts import AlertState
 from cloudgrpc.meta.monitoring.models import AlertLog
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads make the first use of a type concurrently.
 _DECODER = msgspec.json.Decoder(AlertState)
 
 

@@ -1,4 +1,4 @@
-"""Add up files, payments, and chunks with all, some or none of their copies, from the totals of the audit."""
+"""Count payments, files, and fully replicated, under-replicated and lost chunks, using the audit's totals."""
 
 from __future__ import annotations
 
@@ -19,33 +19,33 @@ from cloudgrpc.meta.replication import spread, tallies
 
 @dataclass(frozen=True)
 class Count:
-    """The totals. `counted_at` is when their oldest part was counted, in microseconds by the database's clock."""
+    """Cluster totals. `counted_at` is when the oldest part was counted, in microseconds by the database clock."""
 
-    # This many chunks are needed by files, and have all wanted copies on trusted online nodes.
+    # Chunks that files need and that have the target number of copies on trusted, online nodes.
     whole: int
-    # This many of the whole chunks have their copies in fewer zones than they could.
+    # Fully replicated chunks whose copies span fewer zones than they could.
     together: int
-    # This many needed chunks have fewer copies than wanted.
+    # Needed chunks with fewer than the target number of copies.
     missing: int
-    # This many of those have all their good copies on offline nodes.
+    # Under-replicated chunks whose good copies are all on offline nodes.
     unreachable: int
-    # This many needed chunks have no good copy on any node.
+    # Needed chunks with no good copy on any node.
     lost: int
     copies_missing: int
     bytes_missing: int
     copies_wanted: int
-    # This many needed chunks are not encrypted.
+    # Needed chunks that aren't encrypted.
     unsealed: int
     bytes_unsealed: int
-    # Files in the trash do not count.
+    # Excludes files in the trash.
     files: int
-    # This counts the payments of each status.
+    # The number of payments, by status.
     payments: dict[str, int]
-    # This holds the revenue in each currency. Only completed payments count.
+    # Revenue from completed payments, by currency.
     revenue: dict[str, int]
     counted_at: int
     disk: DiskUse
-    # Compression saves this many bytes in all copies that files need.
+    # Bytes saved by compression, across all copies of needed chunks.
     saved_bytes: int
 
     @property
@@ -54,10 +54,11 @@ class Count:
 
 
 def count(factor: int) -> Count:
-    """Return the cluster's totals. `factor` is the configured number of copies of each chunk.
+    """Return the cluster's totals. `factor` is the configured replication factor.
 
-    The figures of chunks and files come from the audit's stored tallies, so they may be as old as `counted_at`. They
-    are judged by the nodes' present states. A chunk is whole if it has all wanted copies on trusted online nodes.
+    Chunk and file counts come from the audit's stored tallies, so they may be as old as `counted_at`. The tallies are
+    evaluated against each node's current state. A chunk is fully replicated if it has the target number of copies on
+    trusted, online nodes.
     """
     members = spread.all_members()
     totals = tallies.totals()

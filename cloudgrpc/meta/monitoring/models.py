@@ -1,4 +1,4 @@
-"""Define the tables of alerts, and of the warning that a gateway is overloaded."""
+"""Database tables for alerts and the gateway overload warning."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from cloudgrpc.meta.models import Table
 
 
 class AlertLog(Table):
-    """The alerts that one channel has sent to the operator, so that a restarted gateway does not repeat them."""
+    """The alerts sent to the admin on one channel, stored so that a restarted gateway doesn't repeat them."""
 
     channel = TextField(primary_key=True)
-    # The state is a `core.monitoring.alerts.AlertState`, as JSON.
+    # A `core.monitoring.alerts.AlertState`, encoded as JSON.
     state = TextField()
 
 
 class OverloadWarning(Table):
-    """The time until which the operator is warned that a gateway refuses calls. There is at most one row."""
+    """The expiry time of the warning that a gateway is rejecting requests. The table has at most one row."""
 
     warning_id = IntegerField(primary_key=True)
     until_at = BigIntegerField()

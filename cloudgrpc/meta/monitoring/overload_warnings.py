@@ -1,4 +1,4 @@
-"""Let a gateway tell the others that it is overloaded, because only one of them sends the operator's alerts."""
+"""Let a gateway tell the other gateways that it's overloaded, because only one of them sends alerts to the admin."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.monitoring.models import OverloadWarning
 
-# All gateways renew the same row, because the alert does not say which of them is overloaded.
+# All gateways share one row, because the alert doesn't say which gateway is overloaded.
 ONLY_ROW = 1
 
 
 def renew(duration_us: int) -> None:
-    """Warn for this long from now. The warning expires by itself, also if its gateway crashes."""
+    """Keep the warning active for `duration_us` from now. It expires even if the gateway crashes."""
     _warn_until(now() + duration_us)
 
 
 def is_active() -> bool:
-    """Return whether any gateway has warned of its overload lately."""
+    """Return whether any gateway has recently reported being overloaded."""
     return _is_active(now())
 
 

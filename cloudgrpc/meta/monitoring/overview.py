@@ -1,4 +1,4 @@
-"""Read the cluster's totals and its nodes for operators. `census` has the totals of files and chunks."""
+"""Read cluster totals and node details for admins. See `census` for file and chunk totals."""
 
 from __future__ import annotations
 
@@ -31,29 +31,29 @@ DAY_US = 86_400_000_000
 
 @dataclass(frozen=True)
 class Overview:
-    """Totals of the cluster. Times are microseconds since 1970."""
+    """Cluster totals. Times are in microseconds since the Unix epoch."""
 
     asked_at: int
     capacity_bytes: int
     allocated_bytes: int
-    # All accounts together use this many bytes. Copies on several nodes count once.
+    # Storage used by all accounts. Replicated data is only counted once.
     used_bytes: int
-    # This is the sum of all quotas, and of the storage that open payments would add.
+    # The sum of all quotas, plus the storage that pending payments would add.
     promised_bytes: int
     users: int
     disabled_users: int
     sessions: int
-    # This many uploads are running.
+    # The number of uploads in progress.
     uploads: int
-    # This counts the payments that began today (UTC), for each status.
+    # The number of payments started today (UTC), by status.
     payments_today: dict[str, int]
-    # This is the revenue from the payments that were completed today, in each currency.
+    # Revenue from payments completed today, by currency.
     revenue_today: dict[str, int]
     payments_attention: int
     restored_at: int | None
     last_event_id: int
     clock: ClockState
-    # The last downtime ended at this time, or never if it is 0.
+    # When the last downtime ended, or 0 if there hasn't been any.
     resumed_at: int
     backups: node_backups.Series
     awaits_backup: bool
@@ -63,24 +63,25 @@ class Overview:
 
 @dataclass(frozen=True)
 class NodeRecord:
-    """A node: its database row, the same values as a NodeState, and the progress of its drain."""
+    """A node's database row, the same values as a `NodeState`, and its drain progress."""
 
     row: Node
     state: NodeState
-    # A draining node still has this many copies.
+    # The number of copies still on a draining node.
     copies_left: int
-    # This many of those copies cannot move away.
+    # How many of the remaining copies can't be moved to another node.
     copies_stuck: int
-    # The drive has run for this long since the node's last heartbeat, and since its last proof.
+    # Server uptime since the node's last heartbeat and since its last proof, respectively.
     silent_us: int
     unproven_us: int
 
 
 def overview() -> Overview:
-    """Read the totals and states that operators see first. "Today" begins at midnight UTC.
+    """Read the top-level totals and states shown to admins. "Today" starts at midnight UTC.
 
-    `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes open payments, and what accounts store
-    above their quotas. `awaits_backup` means that an empty database stands in for a lost one until it is restored.
+    `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes pending payments and anything that
+    accounts store beyond their quotas. `awaits_backup` means that the database was lost and an empty one is being used
+    until a backup is restored.
     """
     moment = now()
     today = moment // DAY_US * DAY_US
@@ -111,7 +112,7 @@ def overview() -> Overview:
 
 
 def node_records() -> list[NodeRecord]:
-    """Return all nodes in the natural order of their IDs."""
+    """Return all nodes in natural sort order by ID."""
     states = {state.node_id: state for state in nodes.all_nodes()}
     return [
         NodeRecord(
@@ -137,7 +138,7 @@ def _accounts() -> Any:
 
 
 def has_sold() -> bool:
-    """Return whether the drive has ever had a payment or a voucher."""
+    """Return whether the server has ever had a payment or a voucher."""
     return Payment.select().exists() or Voucher.select().exists()
 
 

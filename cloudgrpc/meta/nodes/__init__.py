@@ -1,1 +1,1 @@
-"""Store the metadata of storage nodes and their certificates."""
+"""Store metadata for storage nodes and their certificates."""

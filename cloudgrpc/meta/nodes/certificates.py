@@ -1,4 +1,4 @@
-"""Store the join codes of nodes, and the certificates that the cluster's authority signed for them."""
+"""Store node join codes and the node certificates signed by the cluster's certificate authority (CA)."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.nodes.models import Certificate, Invite, Node, RemovedNode
 from cloudgrpc.text.collation import sort_key
 
-# Revoked certificates and join codes are kept for lists this long after they have expired.
+# How long revoked certificates and join codes are kept for listings after they expire.
 KEPT_US = 30 * 86400 * 1_000_000
 
-# A machine whose clock is up to a day late may still accept expired certificates.
+# A machine whose clock is up to a day behind may still accept expired certificates.
 LATE_US = 86400 * 1_000_000
 
-# After the drive was off, the nodes get this long to renew their certificates.
+# The grace period for nodes to renew their certificates after server downtime.
 RENEWING_US = 600 * 1_000_000
 
 
 @dataclass(frozen=True)
 class NewCertificate:
-    """A signed certificate. Times are in microseconds since 1970, by the clock of the machine that signed it."""
+    """A signed certificate. Times are in microseconds since the Unix epoch, by the signing machine's clock."""
 
     serial: str
     node_id: str
@@ -56,10 +56,10 @@ class NewCertificate:
 
 
 def invite(digest: str, node_id: str, life_us: int, operator: str, limit_bytes: int = 0) -> int:
-    """Record a join code for a node by the digest of its secret. Return when it expires.
+    """Store a node's join code under the digest of its secret, and return its expiry time.
 
-    The code is valid for `life_us`. The node takes `limit_bytes` as the limit on its capacity when it registers, and 0
-    means no limit.
+    The code is valid for `life_us`. `limit_bytes` becomes the node's capacity limit when it registers (0 means no
+    limit).
     """
     moment = now()
     Invite.insert(
@@ -75,7 +75,7 @@ def invite(digest: str, node_id: str, life_us: int, operator: str, limit_bytes: 
 
 
 def use(digest: str, node_id: str, key_digest: str) -> None:
-    """Mark a join code as used by the machine with this key. It can repeat the call if the reply was lost.
+    """Mark a join code as used by the machine with this key, which can retry if the response is lost.
 
     Raises: JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed.
     """
@@ -103,8 +103,11 @@ def record_joined(digest: str, key_digest: str, certificate: NewCertificate) -> 
 
 
 def record_renewed(old_serial: str, certificate: NewCertificate) -> None:
-    """Record the successor of a certificate. Raises: CertificateRevoked, CertificateUnknown for the old certificate."""
-    # With this lock, a simultaneous revocation either comes first and is noticed here, or also revokes the new
+    """Record a renewed certificate.
+
+    Raises: CertificateRevoked, CertificateUnknown for the old certificate.
+    """
+    # The lock ensures that a concurrent revocation either happens first and is detected here, or also revokes the new
     # certificate.
     list(locked(Certificate.select().where(Certificate.serial == old_serial)))
     check(old_serial, certificate.node_id)
@@ -116,9 +119,9 @@ def is_known(serial: str) -> bool:
 
 
 def is_last_used(serial: str) -> bool:
-    """Return whether a certificate is recorded, and its node has not worked with a successor since it expired.
+    """Return whether a certificate is on record and its node hasn't used a newer one since it expired.
 
-    A successor alone proves nothing, because the answer that carried it may have been lost.
+    It isn't enough that a newer certificate exists, because the response that carried it may have been lost.
     """
     was_heard_later = Node.select().where(
         Node.node_id == Certificate.node_id, Node.last_heartbeat_at > Certificate.expires_at + TOLERANCE_US
@@ -135,14 +138,16 @@ def _has_successor() -> Any:
 
 
 def record_found(certificate: NewCertificate) -> None:
-    """Record a certificate that a node presented and that the database does not know."""
+    """Record a certificate that a node presented but that isn't in the database."""
     if is_known(certificate.serial):
         return
     _record(certificate, kinds.CertificateFound)
 
 
 def check(serial: str, node_id: str) -> None:
-    """Check that a certificate belongs to the node and is not revoked. The caller has checked its dates.
+    """Check that a certificate belongs to the node and hasn't been revoked.
+
+    The caller must already have checked its validity period.
 
     Raises: CertificateRevoked, CertificateUnknown.
     """
@@ -171,13 +176,13 @@ def _record(certificate: NewCertificate, kind: type[kinds.CertificateIssued]) ->
 
 
 def _refuse(digest: str, node_id: str, key_digest: str) -> None:
-    """Raise the error that says why a join code cannot be used."""
+    """Raise the error that explains why a join code can't be used."""
     found = Invite.get_or_none(Invite.digest == digest)
     if found is None:
         raise JoinCodeUnknown
     if found.node_id != node_id:
         raise JoinCodeForOther(node_id=node_id)
-    # This is checked before the expiry, because use by another machine is more serious.
+    # Check this before reporting expiry, because use by another machine is more serious.
     if found.used_by not in {"", key_digest}:
         raise JoinCodeUsed(node_id=node_id)
     raise JoinCodeExpired(node_id=node_id)
@@ -193,7 +198,7 @@ def revoke(node_id: str, operator: str) -> tuple[list[str], int]:
     Raises: CertificateUnknown if there is nothing to revoke.
     """
     moment = now()
-    # The node is locked first, as in `node_admin.remove`.
+    # Lock the node first, to match the lock order in `node_admin.remove`.
     list(locked(Node.select().where(Node.node_id == node_id)))
     good, codes = shut_out(node_id, moment)
     if not good and not codes:
@@ -201,24 +206,24 @@ def revoke(node_id: str, operator: str) -> tuple[list[str], int]:
     events.record(kinds.CertificatesRevoked(node_id=node_id, serials=good), operator=operator)
     if good:
         _mark_offline(node_id, moment)
-    # `codes` has the digest of the key that used each join code, so "" stands for an unused one.
+    # `codes` contains the digest of the key that used each join code, or "" if the code is unused.
     return good, codes.count("")
 
 
 def shut_out(node_id: str, moment: int) -> tuple[list[str], list[str]]:
-    """Revoke the node's certificates and join codes as of this moment.
+    """Revoke the node's certificates and join codes as of the given time.
 
-    Return the serial numbers of the certificates that were valid until now. Also return for each valid join code the
-    digest of the key that used it, or "" if it was unused.
+    Return two lists: the serial numbers of the certificates that were valid until now, and for each valid join code,
+    the digest of the key that used it ("" if unused).
     """
     live = Invite.select().where((Invite.node_id == node_id) & (Invite.expires_at > moment))
     codes = [each.used_by for each in live]
-    # Used codes are deleted too. A simultaneous join then either fails, or is complete before this function continues.
+    # Delete used codes too, so that a concurrent join either fails or completes before this function continues.
     Invite.delete().where(Invite.node_id == node_id).execute()
     of_node = Certificate.node_id == node_id
-    # This lock waits for a simultaneous renewal.
+    # Taking this lock waits for any concurrent renewal to finish.
     list(locked(Certificate.select().where(of_node)))
-    # A thief may have used up this limit, which must not delay the owner.
+    # Reset the rate limit, so that the owner isn't delayed if a thief has used it up.
     rate_limits.give_back(turns_of(node_id))
     Certificate.update(revoked_at=moment).where(of_node & Certificate.revoked_at.is_null()).execute()
     revoked = Certificate.select().where(of_node & (Certificate.revoked_at == moment)).order_by(Certificate.issued_at)
@@ -226,17 +231,17 @@ def shut_out(node_id: str, moment: int) -> tuple[list[str], list[str]]:
     for serial in serials:
         revocations.note(Kind.CERTIFICATE, serial)
     unexpired = [each.serial for each in revoked if each.expires_at > moment]
-    # If all have expired, the node could still have rejoined with its last one.
+    # Even if all its certificates have expired, the node could still have rejoined with the last one.
     return unexpired or serials[-1:], codes
 
 
 def turns_of(node_id: str) -> str:
-    """Return the name of the rate limit for signing certificates for a node."""
+    """Return the name of the rate limit on issuing certificates to a node."""
     return f"certificates of {node_id}"
 
 
 def is_removed(serial: str) -> bool:
-    """Return whether a certificate was revoked because its node was removed. Both then happened at the same time."""
+    """Return whether a certificate was revoked by removing its node, in which case the timestamps match."""
     query = Certificate.select().join(
         RemovedNode,
         on=(RemovedNode.node_id == Certificate.node_id) & (RemovedNode.removed_at == Certificate.revoked_at),
@@ -245,8 +250,8 @@ def is_removed(serial: str) -> bool:
 
 
 def _mark_offline(node_id: str, moment: int) -> None:
-    """Mark a node as offline at once, so that it gets no more chunks, without waiting for missing heartbeats."""
-    # If the node stayed marked as unreachable, an answer to a probe would bring it back.
+    """Mark a node offline without waiting for missed heartbeats, so that it gets no more chunks."""
+    # If the node stayed marked as unreachable, a probe response would bring it back online.
     Node.update(is_unreachable=False).where(Node.node_id == node_id).execute()
     gone = Node.update(is_online=False, offline_since_at=moment).where((Node.node_id == node_id) & Node.is_online)
     if gone.execute():
@@ -254,7 +259,7 @@ def _mark_offline(node_id: str, moment: int) -> None:
 
 
 def revoked_serials() -> list[str]:
-    """Return the serial numbers of revoked certificates that have not expired, or expired less than LATE_US ago."""
+    """Return the serials of revoked certificates, except those that expired at least `LATE_US` ago."""
     return _revoked_serials(confirmed_now() - LATE_US)
 
 
@@ -269,7 +274,7 @@ def _revoked_serials(expires_after: int) -> Any:
 
 @dataclass(frozen=True)
 class Found:
-    """All certificates, sorted by node and time, and the join codes that can still be used. `read_at` is the time."""
+    """All certificates, sorted by node and issue time, and the join codes that were still usable at `read_at`."""
 
     certificates: list[Certificate]
     invites: list[Invite]
@@ -290,7 +295,7 @@ def look() -> Found:
 
 
 def unrenewed() -> list[Ending]:
-    """Return the certificates of online nodes that expire soon and were not renewed."""
+    """Return the certificates of online nodes that expire soon and haven't been renewed."""
     moment = now()
     if moment < uptime.resumed_at() + RENEWING_US:
         return []
@@ -309,7 +314,7 @@ def unrenewed() -> list[Ending]:
 
 
 def tell_ending(ending: Ending) -> bool:
-    """Record once that a certificate expires soon. Return False if that was recorded before."""
+    """Record an event that a certificate expires soon. Return False if it has already been recorded."""
     kind = kinds.AuthorityEnding if ending.whose is Whose.AUTHORITY else kinds.CertificateEnding
     event = kind(warning=of_ending(ending), node_id=ending.name if ending.whose is Whose.NODE else "")
     if Event.select().where((Event.kind == event.kind) & (Event.message == str(event))).exists():

@@ -1,4 +1,4 @@
-"""Define the tables of nodes and their certificates."""
+"""Database tables for nodes and their certificates."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cloudgrpc.meta.models import Table
 
 
 class Invite(Table):
-    """A join code, with which one machine can join the cluster once, as the node `node_id`."""
+    """A single-use join code that lets one machine join the cluster as the node `node_id`."""
 
     # Only the digest of the code's secret is stored.
     digest = TextField(primary_key=True)
@@ -21,22 +21,22 @@ class Invite(Table):
     created_by = TextField()
     created_at = BigIntegerField()
     expires_at = BigIntegerField(index=True)
-    # This is the digest of the public key of the machine that joined. Only that machine may use the code again.
+    # The public key digest of the machine that joined. Only that machine can use the code again.
     used_by = TextField(default="")
-    # The node takes this limit on its capacity over when it registers. 0 means no limit.
+    # The capacity limit applied to the node when it registers. 0 means no limit.
     limit_bytes = BigIntegerField(default=0)
 
 
 class Certificate(Table):
-    """A certificate that the cluster's authority signed for a node."""
+    """A node certificate signed by the cluster's certificate authority (CA)."""
 
-    # The serial number is written in hexadecimal.
+    # The serial number, in hexadecimal.
     serial = TextField(primary_key=True)
     node_id = TextField()
-    # This is the ID of the authority that signed the certificate.
+    # The ID of the CA that signed the certificate.
     authority = TextField()
     issued_at = BigIntegerField()
-    # The migration also indexes this column for revoked certificates alone.
+    # The migration also creates a partial index on this column for revoked certificates.
     expires_at = BigIntegerField(index=True)
     revoked_at = BigIntegerField(null=True)
 
@@ -45,7 +45,7 @@ class Certificate(Table):
 
 
 class RemovedNode(Table):
-    """The data folder of a node that an operator removed. A node with this folder can never join again."""
+    """The data folder of a node that an admin removed. A node with this folder can never rejoin."""
 
     instance_id = TextField(primary_key=True)
     node_id = TextField()
@@ -53,78 +53,78 @@ class RemovedNode(Table):
 
 
 class Node(Table):
-    """A storage node, with the values that it reported last, and the state of its maintenance."""
+    """A storage node, with its most recently reported values and its maintenance state."""
 
     node_id = TextField(primary_key=True)
-    # This is the ID of the node's data folder. It can change only while the node is offline.
+    # The ID of the node's data folder. It can only change while the node is offline.
     instance_id = TextField()
     host = TextField()
     port = IntegerField()
-    # The capacity is `offered_bytes`, but at most `limit_bytes`.
+    # `offered_bytes`, capped at `limit_bytes`.
     capacity_bytes = BigIntegerField()
     used_bytes = BigIntegerField()
     chunk_count = IntegerField()
     cpu_cores = IntegerField()
-    # A node is online while it sends heartbeats and is not unreachable.
+    # True while the node is sending heartbeats and isn't marked as unreachable.
     is_online = BooleanField()
     is_read_only = BooleanField(default=False)
     registered_at = BigIntegerField()
     last_heartbeat_at = BigIntegerField()
-    # This is null while the node is online.
+    # Null while the node is online.
     offline_since_at = BigIntegerField(null=True)
-    # The last complete inventory, which compares the node's files with its recorded copies, began at this moment.
+    # When the last complete inventory started. An inventory compares the node's files with its recorded copies.
     inventory_at = BigIntegerField(null=True)
-    # Garbage collection stops on a node with too many unknown files, because the database may be the wrong one.
+    # Garbage collection is paused on a node with too many unknown files, in case this is the wrong database.
     is_collecting = BooleanField(default=True)
-    # The zone is "" if the node's machine is its zone.
+    # Empty if the node's machine serves as its zone.
     zone = TextField(default="")
-    # `core.nodes.problems.dump` writes the reason.
+    # Serialised by `core.nodes.problems.dump`.
     read_only_reason = TextField(default="")
-    # The address is "" if the node serves no metrics.
+    # Empty if the node doesn't serve metrics.
     metrics_address = TextField(default="")
-    # The way is "inbound" or "tunnel", as found when the node registered. Each gateway may later choose the other one.
+    # "inbound" or "tunnel", as detected when the node registered. Each gateway may later switch to the other.
     way = TextField(default="inbound")
-    # The node's drain began at this moment. It is null if the node is not being drained.
+    # When draining started, or null if the node isn't being drained.
     draining_at = BigIntegerField(null=True)
 
-    # The running scrub has read the chunks up to this ID.
+    # The ID of the last chunk read by the current scrub.
     scrub_after = TextField(default="")
-    # This is null while no scrub is running.
+    # Null if no scrub is running.
     scrub_began_at = BigIntegerField(null=True)
-    # The last complete scrub ended at this moment.
+    # When the last complete scrub finished.
     scrubbed_at = BigIntegerField(null=True)
-    # This is set if an operator requested the scrub, which then runs at full speed.
+    # Set if an admin requested the scrub, in which case it runs at full speed.
     scrub_asked_at = BigIntegerField(null=True)
-    # The running scrub, or else the last one, found this many bad copies.
+    # The number of bad copies found by the current scrub, or by the last one if none is running.
     scrub_bad = BigIntegerField(default=0)
 
-    # The node last answered a probe of some gateway at this moment. It is moved forward when the node comes back
-    # online, so that the node has time to answer.
+    # When the node last responded to a probe from any gateway. Moved forward when the node comes back online, to give
+    # it time to respond.
     answered_at = BigIntegerField(default=0)
-    # No gateway could read from the node. Only an answer to a probe ends this state, and a heartbeat does not.
+    # True if no gateway could read from the node. Cleared only by a probe response, not by a heartbeat.
     is_unreachable = BooleanField(default=False)
-    # The nodes of one machine have the same value, which changes when the machine boots. It is "" if unknown.
+    # An ID shared by all nodes on one machine, which changes on every boot. Empty if unknown.
     machine = TextField(default="")
-    # The node itself reports this capacity.
+    # The capacity reported by the node.
     offered_bytes = BigIntegerField(default=0)
-    # An operator has limited the capacity to this. 0 means no limit.
+    # The capacity limit set by an admin. 0 means no limit.
     limit_bytes = BigIntegerField(default=0)
 
     # `core.replication.scrub.Trust` explains `proofs`, `proofs_owed` and `proofs_lost`.
     proofs = BigIntegerField(default=0)
     proofs_owed = BigIntegerField(default=0)
-    # At this moment the gateway last judged a proof, or found that the node has no copy to read back.
+    # When the gateway last checked a proof, or found that the node had no copy to read back.
     proved_at = BigIntegerField(default=0)
-    # The node's copies have not counted since this moment. It is null while the node is trusted.
+    # When the node was distrusted and its copies stopped counting. Null while the node is trusted.
     distrusted_at = BigIntegerField(null=True)
 
-    # The version is "" for a node before 0.4.0.
+    # Empty for nodes older than 0.4.0.
     version = TextField(default="")
-    # This is one of the states in `core.nodes.upgrades`.
+    # One of the states in `core.nodes.upgrades`.
     upgrade = TextField(default="")
-    # The reason is set only while the upgrade has failed.
+    # Only set while the upgrade is in the failed state.
     upgrade_reason = TextField(default="")
 
-    # The node last returned from a long absence at this moment, or never if it is 0. See `core.nodes.absences`.
+    # When the node last returned from a long absence, or 0 if it never has. See `core.nodes.absences`.
     absence_ended_at = BigIntegerField(default=0)
     proofs_lost = BigIntegerField(default=0)

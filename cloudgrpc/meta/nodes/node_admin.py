@@ -1,4 +1,4 @@
-"""Let operators drain, limit, trust and remove nodes, and request repair. Each change also records an event."""
+"""Let admins drain, limit, trust and remove nodes, and request a repair. Each change also records an event."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from cloudgrpc.meta.transfers.models import Receipt
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# This many lost files are listed by name.
+# The maximum number of lost files to list by name.
 NAMED = 20
 
 
@@ -38,35 +38,36 @@ NAMED = 20
 class Draining:
     """The result of starting or cancelling a drain."""
 
-    # Each chunk should have this many copies now.
+    # The target number of copies per chunk after the change.
     copies_wanted: int
-    # Each chunk should have had this many copies before.
+    # The target number of copies per chunk before the change.
     copies_before: int
-    # This is false if the drain had already been started or cancelled.
+    # False if the drain had already been started or cancelled.
     is_new: bool
-    # The node has this many copies.
+    # The number of copies on the node.
     copies_left: int
 
 
 @dataclass(frozen=True)
 class Loss:
-    """The loss if a node is removed: all its copies, and the chunks and files without a good copy on another node."""
+    """What removing a node would lose: all of its copies, and the chunks and files with no good copy elsewhere."""
 
     copies: int
     chunks: int
     files: int
-    # These are the owners and paths of some of the files.
+    # The owners and paths of some of the lost files.
     names: Sequence[str]
 
 
 def drain(node_id: str, factor: int, operator: str) -> Draining:
-    """Start to drain a node: it gets no new chunks, and its copies no longer count.
+    """Start draining a node, so that it gets no new chunks and its copies no longer count.
 
-    `factor` is the configured number of copies. With fewer nodes that stay, fewer copies may be wanted, so the result
-    reports that number with and without this node.
+    `factor` is the configured replication factor. Having fewer nodes may lower the target number of copies, so the
+    result includes the target both with and without this node.
+
     Raises: NodeUnknown, LastNode.
     """
-    # Lock all nodes, so that two simultaneous drains cannot both leave the other node as the last one.
+    # Lock all nodes, so that two concurrent drains can't each assume that the other node will remain.
     all_nodes = {node.node_id: node for node in locked(Node.select().order_by(Node.node_id))}
     node = all_nodes.get(node_id)
     if node is None:
@@ -83,7 +84,7 @@ def drain(node_id: str, factor: int, operator: str) -> Draining:
 
 
 def undrain(node_id: str, factor: int, operator: str) -> Draining:
-    """Cancel the drain of a node. Raises: NodeUnknown."""
+    """Stop draining a node. Raises: NodeUnknown."""
     node = _locked_node(node_id)
     before = wanted_copies(factor, staying_nodes())
     if node.draining_at is not None:
@@ -93,9 +94,11 @@ def undrain(node_id: str, factor: int, operator: str) -> Draining:
 
 
 def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool, upgrade: bool | None = None) -> None:
-    """Limit a node's capacity (0: no limit), end its distrust, or upgrade it. None: as it is.
+    """Set a node's capacity limit, trust it again, or start or cancel its upgrade.
 
-    `trusts` ends a distrust, and False changes nothing. `upgrade` starts an upgrade if True, and cancels one if False.
+    A `limit_bytes` of 0 removes the limit. `trusts` restores trust in a distrusted node if True, and does nothing if
+    False. `upgrade` starts an upgrade if True and cancels it if False. Passing None leaves a setting unchanged.
+
     Raises: NodeUnknown.
     """
     node = _locked_node(node_id)
@@ -109,7 +112,7 @@ def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool
 
 
 def copies_left(node_id: str) -> int:
-    """Return how many copies a node still has, including chunks of open uploads and copies that it must delete."""
+    """Count a node's copies, including chunks of uploads in progress and copies marked for deletion."""
     return sum(
         int(table.select(fn.COUNT(SQL("*"))).where(node == node_id).scalar())
         for table, node in ((Copy, Copy.node), (Receipt, Receipt.node_id))
@@ -117,7 +120,7 @@ def copies_left(node_id: str) -> int:
 
 
 def about_copies_left(node_id: str) -> int:
-    """Return `copies_left`, but take a large number from the totals of the audit instead of counting."""
+    """Estimate `copies_left`, using the audit's totals instead of counting when the number is large."""
     some = Copy.select(Copy.chunk).where(Copy.node == node_id).limit(nodes.COPIES_AT_ONCE).count()
     if some < nodes.COPIES_AT_ONCE:
         return copies_left(node_id)
@@ -126,12 +129,12 @@ def about_copies_left(node_id: str) -> int:
 
 
 def copies_stuck(node_id: str) -> int:
-    """Return how many copies on a node are bad but cannot be replaced, because no node has a good copy."""
+    """Count the bad copies on a node that can't be replaced because no node has a good copy."""
     return int(_last_copies(node_id).where((Copy.state == "bad") & NOT_GOOD).count())
 
 
 def note_drained(node_id: str) -> bool:
-    """Record once that a draining node is empty. Return False if it is not, or if that was recorded before."""
+    """Record an event that a draining node is empty. Return False if it isn't, or if already recorded."""
     node = locked(Node.select().where((Node.node_id == node_id) & Node.draining_at.is_null(False))).first()
     if node is None or _holds_any(node_id):
         return False
@@ -143,36 +146,40 @@ def note_drained(node_id: str) -> bool:
 
 
 def loss(node_id: str) -> Loss:
-    """Return what would be lost with the node. Raises: NodeUnknown."""
+    """Return what would be lost if the node were removed. Raises: NodeUnknown."""
     if Node.get_or_none(Node.node_id == tree.without_nul(node_id)) is None:
         raise NodeUnknown(node_id=node_id)
     return _loss(node_id)
 
 
 def forget_spare(node_id: str, after: str) -> tuple[int, str]:
-    """Prepare the removal of a lost node: delete the rows of its next copies if another node has a good one.
+    """Delete the next batch of a lost node's copy rows, where another node has a good copy.
 
-    Return how many, and the chunk ID after which to continue, or "" at the end. If the node returns instead of being
-    removed, its inventory finds these files again. Raises: NodeUnknown, NodeNotOffline.
+    This prepares for removing the node. Return the number of rows deleted and the chunk ID to continue after, or ""
+    when finished. If the node comes back instead of being removed, its inventory will find these files again.
+
+    Raises: NodeUnknown, NodeNotOffline.
     """
     if _locked_node(node_id).is_online:
         raise NodeNotOffline(node_id=node_id)
     its = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after).order_by(Copy.chunk)
     batch = [chunk_id for (chunk_id,) in rows(its.limit(nodes.COPIES_AT_ONCE))]
     if len(batch) < nodes.COPIES_AT_ONCE:
-        # `remove` deletes the last, smaller batch itself.
+        # `remove` deletes the final partial batch itself.
         return 0, ""
     is_meant = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
-    # The note makes the audit count these chunks soon, so that repair sees that they have lost a copy.
+    # Make the audit recount these chunks soon, so that repair sees that they have lost a copy.
     audit.note(batch)
     return int(Copy.delete().where(is_meant & _is_good_elsewhere(node_id)).execute()), batch[-1]
 
 
 def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) -> Loss:
-    """Remove an empty node, or with `is_lost` an offline node and all its copies.
+    """Remove an empty node or, if `is_lost` is set, an offline node and all of its copies.
 
-    Its data folder can never join again, and its certificates and join codes are revoked. A simultaneous upload keeps
-    its copies on the other nodes, and fails if these are too few. `forgotten`: by `forget_spare` before.
+    The node's data folder can never rejoin, and its certificates and join codes are revoked. A concurrent upload keeps
+    its copies on other nodes, and fails if there aren't enough of them. `forgotten` is the number of copies that
+    `forget_spare` has already deleted.
+
     Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
     """
     if is_postgres():
@@ -202,14 +209,14 @@ def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) ->
 
 
 def ask_for_repair(operator: str, *, is_now: bool) -> None:
-    """Record an operator's request for repair. With `is_now`, repair does not wait for nodes that are offline."""
+    """Record an admin's repair request. If `is_now` is set, repair doesn't wait for offline nodes."""
     if is_now:
         Cluster.update(repair_asked_at=now()).execute()
     events.record(kinds.RepairAsked(now=is_now), operator=operator)
 
 
 def _locked_node(node_id: str) -> Any:
-    """Return a node's row and lock it. Raises: NodeUnknown."""
+    """Lock and return a node's row. Raises: NodeUnknown."""
     node = locked(Node.select().where(Node.node_id == tree.without_nul(node_id))).first()
     if node is None:
         raise NodeUnknown(node_id=node_id)
@@ -223,7 +230,7 @@ def _holds_any(node_id: str) -> bool:
 
 
 def _loss(node_id: str) -> Loss:
-    # Previews do not count as lost, because they are made again.
+    # Previews don't count as lost, because they are regenerated.
     is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))
     lost = rows(_last_copies(node_id).select(Copy.chunk).where(~is_preview))
     files = [entry_id for (entry_id,) in rows(_files_of(node_id))] if lost else []
@@ -232,9 +239,9 @@ def _loss(node_id: str) -> Loss:
 
 
 def _last_copies(node_id: str) -> Any:
-    """Return the query for copies of needed chunks that have no good copy on another node.
+    """Return a query for the node's copies of needed chunks that have no good copy on another node.
 
-    It includes bad copies, which may still be readable.
+    This includes bad copies, which may still be readable.
     """
     is_needed = (Copy.state != "doomed") & Chunk.unreferenced_at.is_null()
     return Copy.select().join(Chunk).where((Copy.node == node_id) & is_needed & ~_is_good_elsewhere(node_id))
@@ -243,7 +250,7 @@ def _last_copies(node_id: str) -> Any:
 def _is_good_elsewhere(node_id: str) -> Any:
     other = Copy.alias()
     trusted = Node.select(Node.node_id).where(Node.node_id != node_id, Node.distrusted_at.is_null())
-    # The concatenation keeps SQLite from searching once for each node.
+    # The concatenation stops SQLite from running a separate search for each node.
     is_trusted = other.node.concat("").in_(trusted)
     return fn.EXISTS(other.select().where(other.chunk == Copy.chunk, other.state == "good", is_trusted))
 

@@ -30,17 +30,17 @@ if TYPE_CHECKING:
 GATEWAY_LEASE = "gateway at "
 ZSTD_LEASE = "zstd at "
 
-# The copies of a lost node are handled in batches, because one transaction for all could block the database for
-# minutes.
+# A lost node's copies are processed in batches, because a single transaction could block the database for minutes.
 COPIES_AT_ONCE = 5000
 
-# On a disk that other programs use, a node's offer changes with each line of a log. This share of it is worth no write.
+# On a disk shared with other programs, a node's offered capacity changes with every log line they write. A change of up
+# to this fraction isn't worth a database write.
 OFFER_DRIFT = 0.0001
 
 
 @dataclass(frozen=True)
 class NodeState:
-    """A node's database row, and the time when it was read. `models.Node` explains the columns."""
+    """A node's database row, and the time it was read. See `models.Node` for the columns."""
 
     node_id: str
     instance_id: str
@@ -81,13 +81,17 @@ class NodeState:
     upgrade_reason: str
     absence_ended_at: int
     proofs_lost: int
-    # This is the node's zone, else that of another node on its machine, else its machine. It is "" if all are unknown.
+    # The node's zone, falling back to the zone of another node on the same machine, then to the machine itself. Empty
+    # if none of these is known.
     failure_zone: str
-    # The row was read at this time, which like all times here is by the database's clock.
+    # When the row was read. Like all times here, it uses the database clock.
     read_at: int
 
     def is_registered_as(self, intro: NodeRegistration) -> bool:
-        """Return whether a registration repeats the data folder, address and zone, which no heartbeat corrects."""
+        """Return whether a registration matches this node's data folder, address and zone.
+
+        Heartbeats don't update these fields.
+        """
         is_same_address = (self.host, self.port) == (intro.host, intro.port)
         return is_same_address and self.instance_id == intro.instance_id and self.zone == intro.zone
 
@@ -97,7 +101,7 @@ class NodeState:
 
     @property
     def barred(self) -> problems.NodeProblem | None:
-        """Return why the node gets no new chunks even if it is healthy."""
+        """Return the reason the node gets no new chunks even when healthy, or None if there isn't one."""
         if self.draining_at is not None:
             return problems.Draining()
         if self.distrusted_at is not None:
@@ -106,7 +110,7 @@ class NodeState:
 
     @property
     def write_problem(self) -> problems.NodeProblem | None:
-        """Return why the node itself refuses new chunks, or None if it accepts them."""
+        """Return the reason the node itself rejects new chunks, or None if it accepts them."""
         return problems.load(self.read_only_reason) if self.is_read_only else None
 
     @property
@@ -124,25 +128,28 @@ class NodeState:
 
 
 def register(intro: NodeRegistration, silence_us: int = 0) -> int:
-    """Register a new or a returning node. Return the capacity of all nodes, including this one.
+    """Register a new or returning node, and return the total capacity of all nodes, including this one.
 
-    An unreachable node stays offline. It counts as running if its last heartbeat is younger than `silence_us`.
-    `instance_id` identifies the node's data folder. An unreachable node sends heartbeats, but no gateway can read from
-    it, and only an answer to a probe ends that state.
-    Raises: NodeIdTaken if a running node with another data folder has this ID; NodeRemoved if an operator removed the
+    `instance_id` identifies the node's data folder.
+
+    An unreachable node (one that sends heartbeats but that no gateway can read from) stays offline until it responds to
+    a probe. It counts as running if its last heartbeat was less than `silence_us` ago.
+
+    Raises: NodeIdTaken if a running node with a different data folder has this ID; NodeRemoved if an admin removed the
     node with this folder.
     """
     liveness.save()
     moment = now()
     existing = _lock_node(intro.node_id)
-    # Check this after taking the lock, so that a simultaneous removal is visible.
+    # Check this after taking the lock, so that a concurrent removal is visible.
     if _is_removed(intro.instance_id):
         raise NodeRemoved(node_id=intro.node_id)
     is_unreachable = existing is not None and bool(existing.is_unreachable)
     if existing is not None and existing.instance_id != intro.instance_id:
         if existing.is_online or (is_unreachable and existing.last_heartbeat_at > moment - silence_us):
             raise NodeIdTaken(node_id=intro.node_id)
-        # The node has another data folder, as after the replacement of its disk, so its recorded copies are not there.
+        # The node has a different data folder (after a disk replacement, for example), so its recorded copies aren't
+        # there.
         _forget_folder(existing)
         is_unreachable = False
     elif existing is not None and not existing.is_online and not is_unreachable:
@@ -199,10 +206,13 @@ def heartbeat(
 ) -> bool:
     """Record a heartbeat. Return True if it brought the node back online.
 
-    `offered_bytes`: 0 if unchanged. `silence_us`: as for `register`.
-    `instance_id` identifies the node's data folder, and `machine` the present boot of its machine. A heartbeat does not
-    bring back an unreachable node, from which no gateway can read. Only an answer to a probe does.
-    Raises: NodeUnknown if the node is not registered with this data folder. It then registers again.
+    `instance_id` identifies the node's data folder, and `machine` identifies its machine's current boot.
+    `offered_bytes` is 0 if unchanged. See `register` for `silence_us`.
+
+    A heartbeat doesn't bring an unreachable node (one that no gateway can read from) back online. Only a probe response
+    does.
+
+    Raises: NodeUnknown if the node isn't registered with this data folder. The node then registers again.
     """
     if node := _deferrable(node_id, instance_id):
         stored = node.used_bytes, node.chunk_count, node.is_read_only, node.read_only_reason, node.machine
@@ -212,14 +222,14 @@ def heartbeat(
         )
         if is_same and has_same_offer and liveness.HEARTBEAT.defer(node_id, node.last_heartbeat_at, now()):
             return False
-    # The usual heartbeat changes no state of the node, and this one UPDATE records it completely.
+    # Fast path: most heartbeats don't change the node's state, so a single UPDATE is enough.
     if not is_read_only and _as_before(
         node_id, instance_id, now(), used_bytes, chunk_count, machine=machine, offered_bytes=offered_bytes
     ):
         return False
     liveness.save()
     existing = locked(Node.select().where((Node.node_id == node_id) & (Node.instance_id == instance_id))).first()
-    # A restored row may have an old address, which only a registration corrects.
+    # A row restored from a backup may have an outdated address, which is only corrected by registering again.
     if existing is None or (not existing.is_online and existing.offline_since_at == (Cluster.get().restored_at or -1)):
         raise NodeUnknown(node_id=node_id)
     _follow_reboot(existing, machine, silence_us)
@@ -247,17 +257,17 @@ def heartbeat(
 
 
 def capacity_of(offered_bytes: int, limit_bytes: int) -> Columns:
-    """Return the three columns of a node's capacity."""
+    """Return the values for a node's three capacity columns."""
     capacity_bytes = min(offered_bytes, limit_bytes or offered_bytes)
     return {Node.capacity_bytes: capacity_bytes, Node.offered_bytes: offered_bytes, Node.limit_bytes: limit_bytes}
 
 
 def note_answer(node_id: str, instance_id: str) -> bool:
-    """Record that a gateway could read from the node. Return True if it was unreachable, and is online now."""
+    """Record a successful probe. Return True if it brought an unreachable node back online."""
     node = _deferrable(node_id, instance_id)
     if node and liveness.ANSWER.defer(node_id, node.answered_at, now()):
         return False
-    # For a node that was not unreachable, this one UPDATE records the answer.
+    # Fast path: if the node wasn't marked as unreachable, a single UPDATE is enough.
     if _still_answers(node_id, instance_id, now()):
         return False
     is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
@@ -270,9 +280,10 @@ def note_answer(node_id: str, instance_id: str) -> bool:
 
 
 def call_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
-    """Take a node offline if no gateway had an answer from it for `unanswered_us`. Return whether it was.
+    """Mark a node offline if it hasn't responded to any gateway for `unanswered_us`.
 
-    A node that has sent no heartbeat for `silence_us` either is left to `call_late`.
+    Return whether the node was marked offline. If it also hasn't sent a heartbeat for `silence_us`, it's left for
+    `call_late` to handle.
     """
     liveness.save()
     moment = confirmed.state().checked(now())
@@ -285,8 +296,8 @@ def call_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
 
 
 def call_late(silence_us: int) -> list[str]:
-    """Mark nodes as offline that sent no heartbeat for `silence_us`. Return their IDs."""
-    # A jump of the clock must not count as silence.
+    """Mark nodes offline if they haven't sent a heartbeat for `silence_us`, and return their IDs."""
+    # A clock jump mustn't be mistaken for missed heartbeats.
     moment = confirmed.state().checked(now())
     before = moment - silence_us
     late = [node_id for node_id, stored_at in _silent(before) if liveness.HEARTBEAT.latest(node_id, stored_at) < before]
@@ -297,7 +308,7 @@ def call_late(silence_us: int) -> list[str]:
 
 
 def all_nodes() -> list[NodeState]:
-    """Return all nodes in the order of their IDs."""
+    """Return all nodes, sorted by ID."""
     return [
         replace(
             node,
@@ -321,12 +332,14 @@ def due_for_inventory(age_us: int) -> list[str]:
 def note_inventory(
     node_id: str, *, is_collecting: bool, files: int, unknown: int, began_at: int | None = None, instance_id: str = ""
 ) -> None:
-    """Record a complete inventory, and whether garbage collection on the node continues.
+    """Record a completed inventory, and whether garbage collection should continue on the node.
 
-    `began_at`: it has seen every file that is older than this; None for now. `instance_id`: the data folder with which
-    it began. If the node has another one now, nothing is recorded, so that the new folder is compared at once.
-    The inventory listed `files` files, of which `unknown` are in no table. Both numbers only go into the event.
-    Raises: NodeUnknown if the node was removed meanwhile.
+    `began_at` is when the inventory started (None for now); it has seen every file older than that. `instance_id` is
+    the data folder it started with. If the node now has a different folder, nothing is recorded, so that the new folder
+    gets an inventory immediately. `files` is the number of files listed, and `unknown` is how many of them aren't in
+    any table. These two counts are only used in the event.
+
+    Raises: NodeUnknown if the node has since been removed.
     """
     before = _lock_inventory(node_id)
     if before is None:
@@ -343,9 +356,9 @@ def note_inventory(
 
 
 def hold_leases(names: Sequence[str], holder: str, lease_us: int, *, must_write: bool = False) -> set[str]:
-    """Take or renew leases, and return those that no other gateway has. See `models.Lease`.
+    """Acquire or renew leases, and return the ones that no other gateway holds. See `models.Lease`.
 
-    Nobody can take a lease from the only gateway of a database, so it renews its own only with `must_write`.
+    A database's only gateway can't lose a lease to anyone, so it skips renewing its leases unless `must_write` is set.
     """
     moment = now()
     holders = dict(_holders())
@@ -361,10 +374,10 @@ def hold_leases(names: Sequence[str], holder: str, lease_us: int, *, must_write:
 
 
 def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
-    """List a gateway's address for nodes for a while, as a lease.
+    """Publish the address that nodes use to reach a gateway, as a time-limited lease.
 
-    Return the addresses of the other gateways, and whether one is too old to read compressed chunks. Such a gateway
-    renews only the first of the two leases.
+    Return the other gateways' addresses, and whether any gateway is too old to read compressed chunks. An older gateway
+    can be recognised because it only renews the first of the two leases.
     """
     until_at = dict(_leases(now()))
     addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
@@ -374,34 +387,43 @@ def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
 
 
 def _deferrable(node_id: str, instance_id: str) -> Node | None:
-    """Return the row of an online node with this data folder, if its timestamps may be kept in memory."""
+    """Return the row of an online node with this data folder, if its timestamp writes can be deferred."""
     node = _lock_node(node_id) if liveness.is_deferring() else None
     return node if node and node.is_online and node.instance_id == instance_id else None
 
 
 def _note_end_of_absence(node_id: str) -> None:
-    """Remember the return of a node that was away for long. Call this before the node is marked as online."""
+    """Record a node's return if it was offline for a long time. Call this before marking the node online."""
     moment = now()
     was_long_away = Node.offline_since_at <= moment - absences.LONG_ABSENCE_US
-    # A restore marks every node as offline, which says nothing about their habits.
+    # A restore marks every node offline, which doesn't mean that the nodes are often offline.
     has_left_itself = Node.offline_since_at != (Cluster.get().restored_at or 0)
     Node.update(absence_ended_at=moment).where(Node.node_id == node_id, was_long_away, has_left_itself).execute()
 
 
 def _time_to_answer(node: Node, silence_us: int) -> Columns:
-    """Leave a returning node the rounds of probes that `call_unreachable` waits for beyond `silence_us`."""
+    """Return the column update that gives a returning node time to respond to probes.
+
+    The node gets as many probe runs as `call_unreachable` waits for beyond `silence_us`.
+    """
     return {Node.answered_at: max(node.answered_at, now() - silence_us)}
 
 
 def _follow_reboot(node: Node | None, machine: str, silence_us: int) -> None:
-    """Give a machine's new boot ID to its silent nodes too, or a dead disk would count as another machine."""
+    """Apply a rebooted machine's new boot ID to any of its nodes that have stopped sending heartbeats.
+
+    Otherwise, a node with a dead disk would count as a separate machine.
+    """
     if node and node.machine and machine not in {"", node.machine}:
         is_silent = Node.last_heartbeat_at < now() - silence_us
         Node.update(machine=machine).where(Node.machine == node.machine, is_silent).execute()
 
 
 def _take_invited_limit(node_id: str) -> int:
-    """Return the limit of the join code that a node has just used, or 0. It applies once, so that it can be changed."""
+    """Return and clear the capacity limit on the join code that a node has just used, or 0 if none.
+
+    The limit is only applied once, so that it can be changed afterwards.
+    """
     is_new = (Invite.node_id == node_id) & (Invite.used_by != "") & (Invite.limit_bytes > 0)
     limits = rows(Invite.select(Invite.limit_bytes).where(is_new).order_by(Invite.created_at))
     if not limits:
@@ -411,10 +433,11 @@ def _take_invited_limit(node_id: str) -> int:
 
 
 def _forget_folder(node: Node) -> None:
-    """Let a node with another data folder begin as a new node, and mark the copies in its old folder as bad.
+    """Reset a node whose data folder has changed, and mark the copies in its old folder as bad.
 
-    The rows are kept, because the old folder may come back. Bad copies are tried before any data counts as lost.
-    This changes only the first batch. The inventory that follows at once finds the others missing.
+    The rows are kept because the old folder may come back, and bad copies are tried before any data is considered lost.
+    Only the first batch of copies is updated here. The inventory that runs immediately afterwards will find that the
+    rest are missing.
     """
     node_id = node.node_id
     its = Copy.select(Copy.chunk).where(Copy.node == node_id).order_by(Copy.chunk).limit(COPIES_AT_ONCE)
@@ -427,7 +450,7 @@ def _forget_folder(node: Node) -> None:
     Stray.delete().where(Stray.node == node_id).execute()
     Node.update(
         inventory_at=None,
-        # The drain was meant for the old folder.
+        # The drain applied to the old folder.
         draining_at=None,
         scrub_after="",
         scrub_began_at=None,
@@ -445,10 +468,10 @@ def _forget_folder(node: Node) -> None:
 
 
 def _end_distrust_if_empty(node_id: str) -> None:
-    """Trust a distrusted node like a new one, unless it is still recorded as having a good copy.
+    """Reset a distrusted node's trust to that of a new node, unless it still has a good copy on record.
 
-    A liar can claim a new data folder and go on listing its old chunks. If those counted again, the copies that repair
-    has made on honest nodes would be deleted as surplus.
+    A dishonest node could claim to have a new data folder while still listing its old chunks. If those counted again,
+    the copies that repair made on honest nodes would be deleted as surplus.
     """
     if Copy.select().where(Copy.node == node_id, Copy.state == "good").exists():
         return
@@ -458,7 +481,7 @@ def _end_distrust_if_empty(node_id: str) -> None:
 
 
 def _record_read_only(previous: Node | None, node_id: str, *, is_read_only: bool, reason: str) -> None:
-    """Record an event if the node's read-only state changed. `previous` is its previous row."""
+    """Record an event if the node's read-only state has changed since its `previous` row."""
     if is_read_only != (previous is not None and previous.is_read_only):
         kind = kinds.NodeReadOnly if is_read_only else kinds.NodeWritable
         events.record(kind(node_id=node_id, reason=problems.load(reason) if reason else None))
@@ -473,7 +496,7 @@ def _still_answers(node_id: str, instance_id: str, moment: int) -> Any:
     return query.where((Node.node_id == node_id) & (Node.instance_id == instance_id) & ~Node.is_unreachable)
 
 
-# The usual heartbeat, of a node that was online and writable before.
+# Records a routine heartbeat from a node that was already online and writable.
 @prepared.change
 def _as_before(
     node_id: str, instance_id: str, moment: int, used_bytes: int, chunk_count: int, *, machine: str, offered_bytes: int
@@ -528,7 +551,7 @@ def _all_nodes(moment: int) -> Any:
     other = Node.alias()
     machine = fn.NULLIF(Node.machine, "")
     named = other.select(fn.MIN(other.zone)).where(other.machine == machine, other.zone != "")
-    # The suffix cannot collide with a zone, because no zone's name contains ":".
+    # The suffix prevents a collision with a real zone, because zone names can't contain ":".
     zone = fn.COALESCE(fn.NULLIF(Node.zone, ""), named, machine.concat(":machine"), "")
     return Node.select(Node, zone.alias("failure_zone"), Cast(moment, "BIGINT").alias("read_at")).order_by(Node.node_id)
 

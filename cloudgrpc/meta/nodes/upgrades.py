@@ -1,6 +1,6 @@
-"""Record the nodes' versions and upgrades, and let one node at a time switch to a new release.
+"""Record node versions and upgrade states, and let one node at a time switch to a new release.
 
-`core.nodes.upgrades` explains the states.
+See `core.nodes.upgrades` for the states.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import tallies
 
-# A node that comes back with its earlier program, as after a power cut, reports no reason itself.
+# A node that comes back running its previous version (after a power cut, for example) doesn't report a reason.
 UNKNOWN_FAILURE = "it restarted while the upgrade was being tested"
 
 
 def ask(node: Node, operator: str, *, is_wanted: bool) -> None:
-    """Start or cancel the upgrade of a node whose row is locked. Do nothing if its state does not allow that."""
+    """Start or cancel a node's upgrade, if its state allows it. The node's row must already be locked."""
     if is_wanted and node.upgrade in {ALLOWED, FAILED}:
         state = FETCHING
     elif not is_wanted and node.upgrade in RUNNING:
@@ -31,7 +31,10 @@ def ask(node: Node, operator: str, *, is_wanted: bool) -> None:
 
 
 def note(node_id: str, report: Report, wanted: str) -> None:
-    """Record a node's report, and an event if its upgrade has just failed. `wanted`: the offered version."""
+    """Store a node's report, and record an event if its upgrade has just failed.
+
+    `wanted` is the offered version.
+    """
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return
@@ -47,7 +50,7 @@ def note(node_id: str, report: Report, wanted: str) -> None:
 
 
 def can_spare(node_id: str, others: set[str]) -> bool:
-    """Return whether these other nodes have a good copy of every chunk that the node has."""
+    """Return whether every chunk on the node also has a good copy on one of the nodes in `others`."""
     for joined_holders, tally in tallies.totals().tallies.items():
         holders = set(joined_holders.split(","))
         if tally.chunks and node_id in holders and holders.isdisjoint(others):
@@ -56,9 +59,12 @@ def can_spare(node_id: str, others: set[str]) -> bool:
 
 
 def take_turn(node_id: str, patience_us: int) -> None:
-    """Let a waiting node switch, unless another one does. That one's turn ends when it is silent for `patience_us`."""
+    """Let a waiting node switch to the new version, unless another node is already switching.
+
+    A switching node loses its turn if it sends no heartbeat for `patience_us`.
+    """
     liveness.save()
-    # All rows are locked, so that two gateways cannot give the turn to two nodes.
+    # Lock all rows, so that two gateways can't each let a different node switch.
     every_node = list(locked(Node.select().order_by(Node.node_id)))
     heard_since = now() - patience_us
     is_turn_taken = any(node.upgrade == SWITCHING and node.last_heartbeat_at > heard_since for node in every_node)

@@ -1,1 +1,1 @@
-"""Store payments, and add the storage that was bought to quotas."""
+"""Store payments, and add purchased storage to quotas."""

@@ -1,4 +1,4 @@
-"""List the open claims, each with what the operator must know to judge it."""
+"""List open claims, with the information that the admin needs to review each one."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-# The operator sees this many open claims at once, the oldest ones.
+# The maximum number of open claims shown to the admin, oldest first.
 MAX_LISTED = 1000
 
-# Only this many claims get proposals, because each is compared with all unused transactions.
+# The maximum number of claims that get suggestions, because each is compared with every unused transaction.
 MAX_WITH_PROPOSALS = 50
 
 
@@ -31,13 +31,13 @@ MAX_WITH_PROPOSALS = 50
 class Claim:
     payment: Payment
     claimed: Claimed
-    # These other open claims name the same transaction.
+    # Other open claims for the same transaction.
     rival_ids: list[str]
-    # An operator has refused an earlier claim of this transaction, or of this payment.
+    # Whether an admin rejected an earlier claim for this transaction or this payment.
     was_refused: bool
-    # The claimed ID is a part of this used one, or contains it. It is "" if there is none.
+    # A used ID that contains, or is part of, the claimed ID. Empty if there is none.
     resembled_id: str
-    # This incoming transaction has the claimed ID.
+    # The incoming transaction with the claimed ID.
     transaction: Transaction | None
     proposals: list[Transaction] = field(default_factory=list)
 
@@ -47,7 +47,7 @@ class Claim:
 
 
 def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Claim]:
-    """Return all open claims, or those of some transactions, the oldest first. `currency` is the drive's."""
+    """Return all open claims, or only those for `keys`, oldest first. `currency` is the server's currency."""
     is_wanted = IS_OPEN_CLAIM if keys is None else IS_OPEN_CLAIM & Payment.transaction_key.in_(list(keys))
     waiting = list(Payment.select().where(is_wanted).order_by(Payment.claimed_at, Payment.payment_id).limit(MAX_LISTED))
     if not waiting:
@@ -78,14 +78,14 @@ def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Clai
             resembles_used_id=key in resembled_ids,
             unlisted_confirmations=unlisted,
         )
-        # A payment keeps the code of its last refusal when it is claimed again.
+        # A payment keeps the reason code of its last rejection when it's claimed again.
         was_refused = key in refused_keys or bool(payment.reason_coded)
         found.append(Claim(payment, claimed, rival_ids, was_refused, resembled_ids.get(key, ""), listed.get(key)))
     return found
 
 
 def with_proposals(currency: str) -> list[Claim]:
-    """Return the open claims. Those without a transaction get proposals from the transactions that nobody claims."""
+    """Return the open claims, suggesting unclaimed transactions for those that have no transaction."""
     found = open_claims(currency)
     unmatched = [index for index, claim in enumerate(found) if claim.transaction is None]
     if not unmatched:
@@ -98,7 +98,7 @@ def with_proposals(currency: str) -> list[Claim]:
 
 
 def _claims_of(claimed_keys: Any) -> tuple[dict[str, list[str]], set[str]]:
-    """Return the open payments of each key that a query selects, and the keys of which a claim was refused."""
+    """Return the open payment IDs for each key the query selects, and the keys with a rejected claim."""
     query = Payment.select(Payment.transaction_key, Payment.payment_id, Payment.state)
     open_ids_by_key = defaultdict(list)
     refused_keys = set()

@@ -1,9 +1,11 @@
-"""Record the claims of transfers, and what the operator decides about them. See `core.payments.transfers`.
+"""Record transfer claims and the admin's decisions on them. See `core.payments.transfers`.
 
-A transaction ID is used up once the operator has found its money, which sets `received_amount`. A unique index allows
-that only once for each ID. Until then, any number of accounts may claim the ID, so that a stranger who has seen it
-cannot lock its payer out. Across networks one transaction has two IDs: the payment then takes the operator's, and the
-buyer's becomes its alias. Every change takes the lock of the quotas, which orders the calls of all gateways.
+A transaction ID becomes used once the admin has found the money, which sets `received_amount`. A unique index ensures
+that this only happens once per ID. Until then, any number of accounts may claim the ID, so that someone who has seen it
+can't lock out the real payer.
+
+A transaction between two networks has two IDs. The payment then takes the admin's ID, and the customer's ID becomes an
+alias. Every change takes the quota lock, which serialises requests across all gateways.
 """
 
 from __future__ import annotations
@@ -51,7 +53,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
     from cloudgrpc.meta.accounts.accounts import Caller
 
-# The states are literals, because SQLite uses the partial index of open payments only if a query repeats its condition.
+# The states are literals, because SQLite only uses the partial index on open payments if the query repeats the index's
+# condition.
 _IS_OPEN_TRANSFER = SQL("state IN ('pending', 'processing')") & (Payment.mode == TRANSFER)
 IS_OPEN_CLAIM = _IS_OPEN_TRANSFER & (Payment.state == State.PROCESSING)
 
@@ -61,14 +64,15 @@ LAST_CLAIMED_AT = fn.COALESCE(_ITS_LAST_CLAIM, Payment.claimed_at)
 
 @dataclass(frozen=True)
 class Confirmation:
-    """What the operator has found in the statement for a claim."""
+    """The transaction that the admin found in the statement for a claim."""
 
     payment_id: str
     transaction_id: str
     received_amount: int
-    # This is a `transfers.Difference`. It is needed only if the amount is not the one that was asked for.
+    # A `transfers.Difference`. Only needed if the amount received differs from the amount ordered.
     difference: str = ""
-    # With this, any transaction may pay the order. It is the buyer's ID as the operator has seen it, which may be "".
+    # The customer's transaction ID as the admin saw it, which may be "". If not None, any transaction can pay for the
+    # order.
     claimed_id: str | None = None
     is_automatic: bool = False
 
@@ -83,21 +87,22 @@ def claim(
     sealed_phone: str = "",
     other_id: str = "",
 ) -> Payment:
-    """Record the transaction by which a buyer says to have paid an order, and return the payment.
+    """Record the transaction that a customer says paid for an order, and return the payment.
 
-    A further claim corrects the ID, or opens a refused or cancelled payment again. Repeating a claim changes nothing.
-    `payer` is the name or number from which the money came, or "". `sealed_phone` is that number, encrypted.
-    `other_id` is the ID of the buyer's own network, if her SMS has two.
+    A new claim corrects the ID, or reopens a rejected or cancelled payment. Repeating the same claim has no effect.
+    `payer` is the name or number that the money came from, or "". `sealed_phone` is that number, encrypted. `other_id`
+    is the ID on the customer's own network, if their SMS has two IDs.
+
     Raises: PaymentUnknown, NotClaimable, TransactionUsed, TransactionClaimed, TooManyClaims, TooManyPayments.
     """
     overcommit.lock_quotas()
     payment = payments.owned(caller, payment_id)
-    # A claim without an ID gets a key that no transaction and no other claim can have.
+    # A claim without an ID gets a key that can't match any transaction or any other claim.
     key = transaction_ids.key(transaction_id) or f"-{payment_id}"
     is_waiting = payment.state == State.PROCESSING
     if payment.transaction_key == key and (payment.completed_at or (is_waiting and payment.payer == payer)):
         return payment
-    # The buyer may correct an open claim at any age, because the delay is the operator's.
+    # The customer can correct an open claim however old it is, because the delay is on the admin's side.
     is_expired = not is_waiting and payment.created_at < confirmed_now() - transfers.CLAIMABLE_US
     if not _is_undecided(payment) or is_expired:
         raise NotClaimable
@@ -118,7 +123,7 @@ def claim(
         transaction_key=key,
         payer=payer,
         sealed_phone=sealed_phone,
-        # A correction keeps the first moment, so that a renewal stays claimed in time.
+        # A correction keeps the original claim time, so that a renewal still counts as claimed on time.
         claimed_at=payment.claimed_at if is_waiting or regains_extension else now(),
         claim_count=payment.claim_count + 1,
         reason="",
@@ -131,12 +136,12 @@ def claim(
 
 
 def _is_undecided(payment: Payment) -> bool:
-    """Return whether a payment is a transfer whose money the operator has neither credited nor sent back."""
+    """Return whether a payment is a transfer that the admin has neither credited nor refunded."""
     return bool(payment.mode == TRANSFER and payment.received_amount is None)
 
 
 def waiting(url: str) -> ClaimsWaiting | None:
-    """Return the warning about the open claims, or None without any. `url` leads to their list."""
+    """Return the admin warning about open claims, or None if there are none. `url` links to the list."""
     totals = fn.COUNT(SQL("*")), fn.SUM(Payment.amount_xaf), fn.MAX(LAST_CLAIMED_AT)
     by_currency = sorted(
         rows(Payment.select(Payment.currency, *totals).where(IS_OPEN_CLAIM).group_by(Payment.currency))
@@ -149,9 +154,10 @@ def waiting(url: str) -> ClaimsWaiting | None:
 
 
 def confirm(confirmation: Confirmation, visitor: Visitor | None, operator: str) -> Payment:
-    """Credit a transfer whose money has been found, refuse its rivals, and return the payment.
+    """Credit a transfer whose money has been found, reject competing claims, and return the payment.
 
-    This also works for one that was refused or cancelled. Repeating a confirmation changes nothing.
+    This also works for a rejected or cancelled transfer. Repeating a confirmation has no effect.
+
     Raises: PaymentUnknown, NotClaimed, ClaimChanged, TransactionUsed, AmountDiffers, CannotProrate, BuyerGone,
     DriveRestored.
     """
@@ -186,13 +192,16 @@ def confirm(confirmation: Confirmation, visitor: Visitor | None, operator: str) 
         days=sale.days,
     )
     if not crediting.complete(payment_id, payment.account_id):
-        # The error rolls the transaction back, so the ID is not used up.
+        # Raising rolls back the database transaction, so the ID isn't marked as used.
         raise BuyerGone
     return payments.known(payment_id)
 
 
 def _check_claim(payment: Payment, confirmation: Confirmation) -> None:
-    """Check that the buyer has not changed the ID since the operator saw it. Raises: NotClaimed, ClaimChanged."""
+    """Check that the customer hasn't changed the ID since the admin saw it.
+
+    Raises: NotClaimed, ClaimChanged.
+    """
     seen_id = confirmation.claimed_id
     if seen_id is None:
         if not payment.operator_reference:
@@ -203,7 +212,7 @@ def _check_claim(payment: Payment, confirmation: Confirmation) -> None:
 
 
 def _use_up(payment: Payment, found: Confirmation) -> None:
-    """Use up every ID of the money that was found for a payment, and refuse the other claims of these IDs."""
+    """Mark every ID of a payment's transaction as used, and reject other claims for those IDs."""
     payment_id = payment.payment_id
     key = transaction_ids.key(found.transaction_id)
     claimed_key = transaction_ids.key(payment.operator_reference)
@@ -219,13 +228,13 @@ def _use_up(payment: Payment, found: Confirmation) -> None:
         ).where(Payment.payment_id == payment_id).execute()
 
     keys = {key, transaction.transaction_key, transaction.other_key}
-    # A claimed ID that is another transaction of the list is somebody else's money.
+    # If a claimed ID belongs to a different transaction in the list, that transaction is someone else's money.
     buyers_keys = {claimed_key, _uncontested_other_key(payment)}
     keys |= buyers_keys - transactions.by_key(buyers_keys).keys()
     transactions.add_aliases(payment_id, keys)
 
     used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if found.is_automatic else None)
-    # An operator or a script that has only typed the ID has not seen its reversal.
+    # An admin or script that only entered the ID won't have seen that the transaction was reversed.
     if used.is_reversed:
         used = used.with_alarm(Alarm.REVERSED)
     transactions.save([used])
@@ -237,7 +246,10 @@ def _use_up(payment: Payment, found: Confirmation) -> None:
 
 
 def _uncontested_other_key(payment: Payment) -> str:
-    """Return the second ID of the buyer's SMS, or "". Nobody has checked it, so it must not end another's claim."""
+    """Return the key of the second ID in the customer's SMS, or "".
+
+    No one has verified this ID, so it must not cause another customer's claim to be rejected.
+    """
     last_claim = LastClaim.get_or_none(LastClaim.payment_id == payment.payment_id)
     key: str = last_claim.other_key if last_claim else ""
     is_anothers = (Payment.transaction_key == key) & (Payment.account_id != payment.account_id)
@@ -247,11 +259,12 @@ def _uncontested_other_key(payment: Payment) -> str:
 def refuse(
     payment_id: str, reason: str, returned_amount: int, visitor: Visitor, operator: str, *, transaction_id: str = ""
 ) -> Payment:
-    """Refuse a claim, tell the buyer why, and return the payment. `reason` is "" if the money was not found.
+    """Reject a claim, tell the customer why, and return the payment.
 
-    With a `returned_amount` above 0, that money has arrived and the operator sends it back. Its ID is then used up,
-    because it stays in the statement and could otherwise be claimed again. `transaction_id` is its ID there, if that
-    is not the claimed one.
+    `reason` is "" if the money wasn't found. A `returned_amount` above 0 means that the money did arrive and the admin
+    is refunding it. Its ID is then marked as used, because it stays in the statement and could otherwise be claimed
+    again. `transaction_id` is the ID in the statement, if that differs from the claimed ID.
+
     Raises: PaymentUnknown, NotClaimed, TransactionUsed, DriveRestored.
     """
     payment = _lock_transfer(payment_id)
@@ -270,17 +283,17 @@ def refuse(
         _refuse(payment, failure, visitor, operator)
     else:
         _refuse(payment, reasons.Closed(reason=reason) if reason else reasons.NotInStatement(), visitor, operator)
-        # Without this hold, the buyer could overrule the operator by claiming a forged SMS again.
+        # Without this hold, the customer could override the admin by claiming a forged SMS again.
         listed = transactions.by_key([payment.transaction_key]).values()
         transactions.save([replace(one, hold=Hold.REFUSED) for one in listed if one.sender])
     return payments.known(payment_id)
 
 
 def stale_orders(currency: str, limit: int) -> list[str]:
-    """Return the unclaimed orders that have expired, or that are not in `currency`, in which the drive now sells.
+    """Return the unclaimed orders that have expired or aren't in `currency`, the server's current currency.
 
-    A buyer's open order is shown again instead of a new one, so it must not outlive its currency. No order expires
-    while the time is unconfirmed.
+    A customer with an open order is shown that order instead of a new one, so it must not outlive its currency. Orders
+    don't expire while the server's clock is unconfirmed.
     """
     return _stale_orders(confirmed_now() - transfers.ORDER_US, currency, limit)
 
@@ -293,20 +306,23 @@ def _stale_orders(created_before: int, currency: str, limit: int) -> Any:
 
 
 def cancel_order(payment_id: str) -> None:
-    """Cancel an order, unless it has been claimed. Its buyer can still claim it afterwards."""
+    """Cancel an order unless it has been claimed. The customer can still claim it afterwards."""
     change(payment_id, Payment.state == State.PENDING, kinds.PaymentCancelled, state=State.CANCELLED)
 
 
 def lock_decisions() -> None:
-    """Take the lock under which transactions are listed and used. Raises: DriveRestored."""
+    """Take the lock that guards adding transactions to the list and using them. Raises: DriveRestored."""
     overcommit.lock_quotas()
-    # Until the journal is replayed, a restored database may not know that an ID is used up.
+    # Until the journal is replayed, a restored database may not know that an ID has been used.
     if restore_mode.is_restored():
         raise DriveRestored
 
 
 def _lock_transfer(payment_id: str) -> Payment:
-    """Return a transfer for a decision. Raises: PaymentUnknown, NotClaimed, DriveRestored."""
+    """Lock and return a transfer that is about to be confirmed or rejected.
+
+    Raises: PaymentUnknown, NotClaimed, DriveRestored.
+    """
     lock_decisions()
     # The account is locked before its payment, as in `crediting.complete`, to avoid a deadlock.
     locked(Account.select().where(Account.account_id == payments.known(payment_id).account_id)).execute()
@@ -322,11 +338,11 @@ def _check_unused(key: str, transaction_id: str) -> None:
 
 
 def _check_limits(payment: Payment, key: str, transaction_id: str) -> None:
-    """Check that the buyer may make a further claim, and count it."""
+    """Check that the customer may make another claim, and count it against their rate limit."""
     others = list(Payment.select().where(IS_OPEN_CLAIM & _is_other_of_buyer(payment)))
     if any(other.transaction_key == key for other in others):
         raise TransactionClaimed(transaction_id=transaction_id)
-    # The table allows a buyer one open claim of each tier for herself. Her gifts have no such limit.
+    # The table only allows each customer one open claim per tier for their own account. Gifts have no such limit.
     own_tier_ids = [other.tier_id for other in others if not other.is_gift]
     has_twin = not payment.is_gift and payment.tier_id in own_tier_ids
     if len(others) >= transfers.MAX_OPEN_CLAIMS or has_twin:
@@ -336,7 +352,7 @@ def _check_limits(payment: Payment, key: str, transaction_id: str) -> None:
 
 
 def _cancel_other_order(payment: Payment) -> None:
-    """Cancel a later order of the same tier, because only one may be open and the buyer has paid this one."""
+    """Cancel a later order for the same tier, because only one can be open and the customer paid this one."""
     is_same_product = payments.is_same_product(payment.tier_id, is_gift=False)
     is_in_the_way = _is_other_of_buyer(payment) & is_same_product & Payment.state.in_(OPEN)
     for other in list(Payment.select().where(is_in_the_way, Payment.mode == TRANSFER)):
@@ -369,6 +385,6 @@ def _refuse(payment: Payment, failure: reasons.Failure, visitor: Visitor | None 
         reason=failure.reason,
     )
     notices.add(account.email, notice)
-    # The claim may have kept a plan beyond its end.
+    # The claim may have been extending an expired plan.
     if payment.days:
         plans.settle(payment.account_id)

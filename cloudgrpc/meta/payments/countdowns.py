@@ -1,8 +1,9 @@
-"""Warn the owners of accounts that are long over their quota, or empty and idle, and then delete. Both are optional.
+"""Deletion countdowns for accounts that have long been over quota, or are empty and idle.
 
-Each step waits its full time after the one before, by a confirmed clock, and until that one's mail has left the queue.
-An account that no longer meets the condition begins again. One that is in use loses nothing until its owner has read a
-warning in the page or in an app, because a mail may never be opened.
+Both kinds are optional, and both warn the owner before deleting anything. Each step waits until the previous step's
+email has left the queue, and then for its full interval, measured by a confirmed clock. The countdown resets if the
+account no longer meets the condition. Because an email may never be opened, an account that's still in use loses
+nothing until its owner has read a warning in the web app or another app.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-# The owner is warned this many days before the deletion.
+# How many days before the deletion each warning is sent.
 WARNING_DAYS = (30, 14, 3)
 
 IN_USE_US = 30 * DAY_US
@@ -39,7 +40,10 @@ FILES_AT_ONCE = 200
 
 
 def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, str]]:
-    """Return each account and kind for which `advance` has something to do. `days`: by kind, 0 for never."""
+    """Return the (account ID, kind) pairs that `advance` needs to process.
+
+    `days` maps each kind to how long its condition must last, or to 0 if that kind is disabled.
+    """
     if not confirmed_now():
         return []
     found = set(rows(Countdown.select(Countdown.account, Countdown.kind)))
@@ -50,13 +54,14 @@ def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, st
 
 
 def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
-    """Take the next step if it is due. Return whether there is more to delete at once.
+    """Take the countdown's next step if it's due, and return whether there's more to delete right away.
 
-    The steps are three warnings and then the deletion. `kind` is OVER_QUOTA, which deletes the files above the quota,
-    or IDLE, which removes an empty account. `days` is how long that condition must last before the first warning, and 0
-    cancels the countdown. `free_bytes` is the quota of a new account: an account with more is never idle.
+    The steps are three warnings followed by the deletion. `kind` is either OVER_QUOTA, which deletes the files that
+    exceed the quota, or IDLE, which removes an empty account. `days` is how long the condition must last before the
+    first warning; 0 cancels the countdown. `free_bytes` is the quota for new accounts. An account with a larger quota
+    never counts as idle.
     """
-    # While this lock is held, no payment begins or completes.
+    # Holding this lock stops payments from starting or completing.
     overcommit.lock_quotas()
     tree.lock([account_id])
     if not (moment := confirmed_now()):
@@ -69,15 +74,15 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         Countdown.delete().where(its).execute()
         return False
     countdown = Countdown.get_or_none(its) or Countdown.create(account=account_id, kind=kind, stepped_at=moment)
-    # These are the days until the deletion at each step. The condition for IDLE already includes `days`, so its first
-    # warning is due at once.
+    # Days left until the deletion at each step. The IDLE condition already includes `days`, so its first warning is due
+    # immediately.
     left_days = [days + WARNING_DAYS[0] if kind == OVER_QUOTA else WARNING_DAYS[0], *WARNING_DAYS, 0]
     wait_us = (left_days[countdown.warnings] - left_days[countdown.warnings + 1]) * DAY_US
     overdue_us = moment - countdown.stepped_at - wait_us
     is_deletion_next = countdown.warnings == len(WARNING_DAYS)
     is_paying = _is_paying(account_id, do_claims_count=is_deletion_next and overdue_us < PATIENCE_US)
     if Notice.select().where(Notice.email == account.email, Notice.kind == kind).exists():
-        # A warning still waits to be mailed, and the time until the next step counts only from that mail.
+        # A warning email is still queued. The wait for the next step only starts once it has been sent.
         Countdown.update(stepped_at=moment).where(its).execute()
     elif overdue_us < 0 or is_paying:
         pass
@@ -89,11 +94,11 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         Countdown.update(warnings=countdown.warnings + 1, stepped_at=moment).where(its).execute()
     elif kind == IDLE:
         closed_accounts.erase(account, by="")
-    # An account in use loses files only some days after its owner has read a warning.
+    # An account that's in use doesn't lose files until a few days after its owner has read a warning.
     elif _is_unused(account_id) or (countdown.seen_at or moment) <= moment - WARNING_DAYS[-1] * DAY_US:
         return _delete_excess(account)
     elif countdown.seen_at is None:
-        # The last warning is repeated, with a new date.
+        # Repeat the final warning with a new date.
         Countdown.update(warnings=len(WARNING_DAYS) - 1).where(its).execute()
     return False
 
@@ -101,7 +106,7 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
 def _is_paying(account_id: str, *, do_claims_count: bool) -> bool:
     """Return whether the account has an open payment that pauses its countdown.
 
-    A claim of a transfer may be false. So the caller lets it postpone only the deletion itself, and only for a while.
+    A transfer claim may be false, so the caller only lets it postpone the deletion itself, and only for a limited time.
     """
     pauses = Payment.mode != TRANSFER
     if do_claims_count:
@@ -115,12 +120,12 @@ def _is_unused(account_id: str) -> bool:
 
 
 def _condition(kind: str, days: float, free_bytes: int) -> Any:
-    """Return the SQL condition for the accounts whose countdown of this kind runs.
+    """Return the SQL condition that matches accounts subject to this kind of countdown.
 
-    For IDLE, the account must be empty, have received no share, have only its free storage of up to `free_bytes`, and
+    For IDLE, the account must be empty, have nothing shared with it, have only free storage (up to `free_bytes`), and
     have been unused for `days`.
     """
-    # An account is open if it is neither removed, nor closed, nor disabled.
+    # "Open" means not removed, closed or disabled.
     is_open = (Account.root_id != "") & Account.closes_at.is_null() & Account.disabled_at.is_null()
     if kind == OVER_QUOTA:
         return is_open & (Account.used_bytes > Account.quota_bytes)
@@ -136,13 +141,14 @@ def _condition(kind: str, days: float, free_bytes: int) -> Any:
 
 
 def _delete_excess(account: Account) -> bool:
-    """Delete a part of what is over the quota: trash and older versions first, then the files that came last.
+    """Delete one batch of over-quota data: trash and previous versions first, then the newest files.
 
     Return whether anything was deleted, in which case the caller checks the account again.
     """
     account_id = account.account_id
     excess_bytes = account.used_bytes - account.quota_bytes
-    # A hold keeps older versions after a mass change. If it stayed, current files would be deleted before those.
+    # A hold preserves previous versions after a mass change. Release it, or current files would be deleted before those
+    # versions.
     holds.end(account_id)
     if items := past.oldest(account_id, excess_bytes, FILES_AT_ONCE):
         freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)

@@ -1,4 +1,7 @@
-"""Complete a payment: its storage, its period, its receipt and its mail, once and in one transaction."""
+"""Complete a payment: add its storage, set its period, and issue and email its receipt.
+
+This happens exactly once, in a single transaction.
+"""
 
 from __future__ import annotations
 
@@ -18,13 +21,13 @@ from cloudgrpc.meta.payments.payment_changes import change
 def complete(payment_id: str, account_id: str) -> bool:
     """Mark a payment as completed, add its storage to the account, and queue the receipt.
 
-    Return False if the storage was added before, or if the account was deleted. A payment with `days` counts through
-    the account's plan, and any other raises the quota permanently. One without an amount gets no receipt. The
-    purchase of a gift gets its receipt, but adds no storage until its voucher is redeemed.
+    Return False if the storage has already been added or the account has been deleted. A payment with `days` adds
+    storage through the account's plan; any other payment raises the quota permanently. A payment with no amount gets no
+    receipt. A gift purchase gets a receipt, but adds no storage until its voucher is redeemed.
     """
-    # This lock is needed to give the receipt its number.
+    # Assigning the receipt number requires this lock.
     overcommit.lock_quotas()
-    # Lock the account, so that it cannot be removed between the changes of the payment and of the quota.
+    # Lock the account so that it can't be removed between the payment update and the quota update.
     account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
     if account is None or not change(
         payment_id,
@@ -50,7 +53,7 @@ def complete(payment_id: str, account_id: str) -> bool:
 
 
 def _grant(payment: Payment, account: Account) -> None:
-    """Add a payment's storage to a locked account, and set the period in `payment`, which the caller saves."""
+    """Add a payment's storage to a locked account and set the period on `payment`, which the caller saves."""
     payment_id = payment.payment_id
     account_id = account.account_id
     StorageGrant.create(
@@ -67,10 +70,10 @@ def _grant(payment: Payment, account: Account) -> None:
         payment.until_at = period.until_at
     else:
         plans.add_quota(account_id, payment.storage_bytes)
-        # If the purchase brings the account back into its quota, it replaces the plan that ran out.
+        # If the purchase brings the account back under its quota, it replaces the expired plan.
         if account.quota_bytes + payment.storage_bytes > account.used_bytes:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
-    # A purchase cancels the warnings before a deletion. They begin again if their cause remains.
+    # A purchase cancels any deletion countdowns. They start again if their condition still applies.
     Countdown.delete().where(Countdown.account == account_id).execute()
 
 

@@ -1,8 +1,9 @@
-"""Give the buyer of a gift its voucher.
+"""Issue vouchers to customers who have bought a gift.
 
-A gift consists of two payments. The purchase has the buyer's money and receipt, and adds no storage. The redemption has
-no amount, and adds the storage to whoever redeems the voucher. The purchase's row alone says whether the gift can still
-be redeemed: it must be completed, and have no `redemption_id`. So a refund revokes the voucher without touching it.
+A gift consists of two payments. The purchase carries the customer's money and receipt, but adds no storage. The
+redemption has no amount, and adds the storage to the account that redeems the voucher. Only the purchase row determines
+whether the gift can still be redeemed: it must be completed and have no `redemption_id`. A refund therefore revokes the
+voucher without updating the voucher's own row.
 """
 
 from __future__ import annotations
@@ -21,9 +22,11 @@ if TYPE_CHECKING:
 
 
 def issue_voucher(caller: Caller, payment_id: str, digest: str) -> bool:
-    """Make the code with this digest redeem a gift that the caller has paid. Return False if it did so before.
+    """Register a code, given by its digest, for a gift that the caller has paid for.
 
-    A gift gets a second code if the gateway's digest key was replaced. Either code redeems it, but only once.
+    Return False if the code is already registered. A gift gets a second code if the gateway's digest key has been
+    replaced. Either code works, but the gift can only be redeemed once.
+
     Raises: PaymentUnknown, NoGiftToSend, VoucherUsed.
     """
     overcommit.lock_quotas()
@@ -42,7 +45,7 @@ def issue_voucher(caller: Caller, payment_id: str, digest: str) -> bool:
         storage_bytes=purchase.storage_bytes,
         days=purchase.days,
         price_xaf=purchase.price_xaf,
-        # The money is counted with the purchase, so the redemption must have none.
+        # The purchase already accounts for the money, so the redemption must have no amount.
         amount_xaf=0,
         currency=purchase.currency,
         note="",

@@ -1,4 +1,4 @@
-"""Define the tables of payments, plans and vouchers."""
+"""Database tables for payments, plans and vouchers."""
 
 from __future__ import annotations
 
@@ -17,111 +17,113 @@ from cloudgrpc.meta.models import Table
 
 
 class Payment(Table):
-    """A purchase of storage. core.payments.payment_states explains its states."""
+    """A storage purchase. See core.payments.payment_states for its states."""
 
     # Campay, the payment provider, stores this ID as the "external reference".
     payment_id = TextField(primary_key=True)
-    # This is "" if the payment was rebuilt from Campay's list, and the buyer or the tier is unknown.
+    # Empty if the payment was rebuilt from Campay's history and its customer or tier is unknown.
     account_id = TextField()
-    # The account had this address at the time of the purchase.
+    # The account's email address at the time of purchase.
     email = TextField()
-    # The offer (tier) as it was sold. Later changes of the offer do not change this row.
-    # Storage and price can be 0 only while a rebuilt payment has no buyer.
+    # The offer (tier) as it was sold. Later changes to the offer don't affect this row.
+    #
+    # Storage and price can only be 0 while a rebuilt payment has no customer.
     tier_id = TextField()
     tier_name = TextField()
     storage_bytes = BigIntegerField()
     price_xaf = BigIntegerField()
-    # The storage lasts this many days. With 0 it lasts forever.
+    # How many days the storage lasts, or 0 if it's permanent.
     days = IntegerField(default=0)
-    # The storage and the price are those of this many of the tier.
+    # The number of units of the tier. The storage and price are totals for this quantity.
     quantity = IntegerField(default=1)
-    # This amount is charged. In demo mode it can be less than the price.
+    # The amount charged, which can be less than the price in demo mode.
     amount_xaf = BigIntegerField()
-    # Price, amount and fee are in this currency, whatever their names say. It never changes.
+    # The currency of the price, amount and fee, despite their column names. It never changes.
     currency = TextField(default=DEFAULT_CURRENCY)
-    # The mode is "sandbox", "demo" or "production", as in `config.Campay.mode`, or else "voucher" or "transfer".
+    # One of the `config.Campay.mode` values ("sandbox", "demo" or "production"), or "voucher" or "transfer".
     mode = TextField()
     provider = TextField()
-    # This number is masked.
+    # The masked phone number.
     phone = TextField()
-    # The whole number is kept encrypted for SMS, until the account is removed.
+    # The full phone number, encrypted. Kept for sending SMS until the account is removed.
     sealed_phone = TextField(default="")
-    # The client chooses this ID to make retries safe. It is unique for each account.
+    # An idempotency key chosen by the client to make retries safe. Unique per account.
     request_id = TextField(null=True)
-    # This is a `payment_states.State`. For each account, tier and mode, one payment and one gift may be open.
+    # A `payment_states.State`. At most one payment and one gift can be open per account, tier and mode.
     state = TextField()
-    # Campay's ID of the transaction. It is set once, and never changes.
+    # Campay's transaction ID. It never changes once set.
     reference = TextField(null=True, unique=True)
-    # This is the ID in the SMS of the payer's mobile operator.
+    # The transaction ID in the SMS from the payer's mobile network.
     operator_reference = TextField(default="", index=True)
-    # Campay kept this fee, in hundredths of a franc. It is null if Campay did not say.
+    # Campay's fee in hundredths of a franc, or null if Campay didn't report one.
     fee_cents = BigIntegerField(null=True)
     ussd_code = TextField(default="")
-    # Campay may have been asked to collect, but has not confirmed that.
+    # Whether Campay may have received a collection request that it hasn't acknowledged.
     is_unclear = BooleanField(default=False)
-    # This tells the buyer why the payment failed or is unclear.
+    # Why the payment failed or is unclear. Shown to the customer.
     reason = TextField(default="")
-    # This says why an operator must check the payment. It is "" if that is not needed.
+    # Why the payment needs admin review, or "" if it doesn't.
     attention = TextField(default="")
-    # Code and facts of these two as JSON, see core.payments.reasons. They count only while their text is not "".
+    # The code and parameters for `reason` and `attention`, as JSON (see core.payments.reasons). Each is only valid
+    # while its text column isn't empty.
     reason_coded = TextField(default="")
     attention_coded = TextField(default="")
-    # Campay was asked this many times about the payment. The number determines the next interval.
+    # How many times Campay has been polled for this payment. Determines the next polling interval.
     looks = IntegerField(default=0)
-    # The gateway asks Campay next at this time, or never if it is null.
+    # When the gateway will next poll Campay, or null for never.
     look_at = BigIntegerField(null=True)
     created_at = BigIntegerField()
     completed_at = BigIntegerField(null=True)
-    # The receipt. Its period is the one at that time, which a later purchase or refund may have changed.
+    # The period shown on the receipt when it was issued. A later purchase or refund may have changed the actual period.
     from_at = BigIntegerField(null=True)
     until_at = BigIntegerField(null=True)
-    # Only payments with real money get a number. Only a restore leaves a gap in the numbers.
+    # Only payments made with real money get a number. The sequence has no gaps, except after a restore.
     receipt_number = BigIntegerField(null=True, unique=True)
-    # These are the seller's name, address and tax number, each on a line.
+    # The seller's name, address and tax number, one per line.
     seller = TextField(default="")
     refunded_at = BigIntegerField(null=True)
     refund_reason = TextField(default="")
-    # The payment buys a voucher for somebody else instead of storage: see `payments.gifts`.
+    # Whether the payment buys a voucher for someone else instead of storage. See `payments.gifts`.
     is_gift = BooleanField(default=False)
-    # This is the ID of the payment by which that voucher was redeemed, or "".
+    # The ID of the payment that redeemed the gift's voucher, or "".
     redemption_id = TextField(default="")
-    # The remaining columns are those of a transfer. Its order named this place to pay.
+    # The remaining columns only apply to transfers. These two are the payment number chosen in the order.
     place_name = TextField(default="")
     place_number = TextField(default="")
-    # This is the claimed `operator_reference` as `transaction_ids.key` writes it. It is null before the first claim.
+    # The claimed `operator_reference`, normalised by `transaction_ids.key`. Null until the first claim.
     transaction_key = TextField(null=True)
-    # The buyer says to have paid from this name or number. It is kept until the account is removed.
+    # The name or number that the customer says they paid from. Kept until the account is removed.
     payer = TextField(default="")
     claimed_at = BigIntegerField(null=True)
-    # Each claim raises this, also a correction. A replay of the journal recognises the later row by it.
+    # Incremented by every claim, including corrections. A journal replay uses it to tell which row is newer.
     claim_count = IntegerField(default=0)
-    # The operator has found this amount in the statement. It is set for at most one payment of each `transaction_key`.
+    # The amount that the admin found in the statement. Set on at most one payment per `transaction_key`.
     received_amount = BigIntegerField(null=True)
 
     class Meta:
-        # The unique index of open payments is in the migration, because peewee cannot define partial indexes here.
+        # The unique index on open payments is in the migration, because peewee can't define partial indexes here.
         indexes = ((("account_id", "request_id"), True), (("account_id", "created_at", "payment_id"), False))
 
 
 class LastClaim(Table):
-    """The last claim of a transfer. A claim from 0.5.0, or one that a replay has brought back, has no row.
+    """The latest claim for a transfer. Claims made in 0.5.0 or restored by a replay have no row.
 
-    These are no columns of `Payment`, because earlier releases must be able to replay that table.
+    These columns aren't in `Payment`, because earlier releases must be able to replay that table.
     """
 
     payment_id = TextField(primary_key=True)
-    # Unlike `Payment.claimed_at`, this moves with each correction.
+    # Unlike `Payment.claimed_at`, this is updated by every correction.
     claimed_at = BigIntegerField()
-    # The buyer's SMS also named this ID of her own network. It has the form of `transaction_ids.key`, or is "".
+    # A second ID in the customer's SMS, from their own mobile network. Normalised by `transaction_ids.key`, or "".
     other_key = TextField()
 
 
 class JoinedRequest(Table):
-    """A request that was answered with a payment that another request had started. A retry gets the same payment."""
+    """A request that was given a payment started by another request. Retries get the same payment."""
 
     payment_id: str
     account_id = TextField()
-    # No payment of the account has this ID as its own.
+    # Never the `request_id` of any of the account's payments.
     request_id = TextField()
     payment = ForeignKeyField(Payment, on_delete="CASCADE")
 
@@ -132,50 +134,50 @@ class JoinedRequest(Table):
 class StorageGrant(Table):
     """Storage that a payment added to a quota.
 
-    The transaction that completes the payment and raises the quota also creates this row. The row can exist only once,
-    so a payment is credited only once.
+    The row is created in the same transaction that completes the payment and raises the quota. There can only be one
+    row per payment, so a payment can't be credited twice.
     """
 
     payment = ForeignKeyField(Payment, primary_key=True, on_delete="RESTRICT")
     account_id = TextField()
     storage_bytes = BigIntegerField()
     granted_at = BigIntegerField()
-    # The storage counts through the account's `Plan`.
+    # Whether the storage is counted through the account's `Plan`.
     is_timed = BooleanField(default=False)
-    # The storage came from a voucher that cost nothing. Grants from before 0.4.0 have false.
+    # Whether the storage came from a free voucher. Always false for grants made before 0.4.0.
     is_gift = BooleanField(default=False)
-    # This is set when a refund lowers the quota again.
+    # When a refund removed the storage from the quota.
     taken_back_at = BigIntegerField(null=True)
 
 
 class Plan(Table):
-    """What an account's purchases with a duration give it now. `payments.plans.settle` derives it from them."""
+    """What an account's time-limited purchases currently provide, as derived by `payments.plans.settle`."""
 
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
-    # The plan adds this much to the account's quota.
+    # The storage that the plan adds to the account's quota.
     storage_bytes = BigIntegerField(default=0)
-    # That storage ends, or has ended, at this time.
+    # When that storage expires or expired.
     until_at = BigIntegerField(default=0)
-    # Storage ran out at this time, and no purchase has replaced it since.
+    # When storage expired, if no purchase has replaced it since.
     ended_at = BigIntegerField(null=True)
-    # This row was derived for this confirmed time.
+    # The confirmed time for which this row was calculated.
     settled_at = BigIntegerField(default=0)
-    # The row is derived again at this time.
+    # When to recalculate this row.
     check_at = BigIntegerField(null=True)
-    # This many reminders were due for that end.
+    # The number of reminders that have come due for this expiry date.
     reminders = IntegerField(default=0)
     provider = TextField(default="")
-    # This number paid last, and is offered for the renewal.
+    # The phone number that paid most recently, which is suggested for the renewal.
     sealed_phone = TextField(default="")
 
     @property
     def is_extended(self) -> bool:
-        """Whether the storage is kept beyond its end, because a claimed renewal waits for the operator."""
+        """Whether the storage is kept past its expiry because a claimed renewal is awaiting admin review."""
         return bool(self.storage_bytes and self.until_at <= self.settled_at)
 
 
 class Voucher(Table):
-    """A code that is worth a tier, as the tier was when the code was made."""
+    """A code that can be redeemed for a tier, on the terms in effect when the code was created."""
 
     digest = TextField(primary_key=True)
     tier_id = TextField()
@@ -183,30 +185,30 @@ class Voucher(Table):
     storage_bytes = BigIntegerField()
     days = IntegerField()
     price_xaf = BigIntegerField()
-    # The voucher is sold for this amount, which is 0 for a gift.
+    # The amount that the voucher is sold for, or 0 for a gift.
     amount_xaf = BigIntegerField()
-    # Price and amount are in this currency, whatever their names say. The voucher's payment gets it, too.
+    # The currency of the price and amount, despite their column names. Copied to the voucher's payment.
     currency = TextField(default=DEFAULT_CURRENCY)
     note = TextField()
     created_at = BigIntegerField()
-    # This is set when the voucher is redeemed.
+    # Set when the voucher is redeemed.
     payment_id = TextField(default="")
-    # The row of a revoked voucher stays, so that a replay of the journal can revoke it, too.
+    # A revoked voucher keeps its row so that a journal replay can revoke it too.
     is_revoked = BooleanField(default=False)
-    # This is the ID of the payment that bought the voucher as a gift, or "" if an operator made it.
+    # The ID of the payment that bought the voucher as a gift, or "" if an admin created it.
     purchase_id = TextField(default="")
 
 
 class Countdown(Table):
-    """The warnings before an account or its excess is deleted."""
+    """The series of warnings sent before an account or its over-quota files are deleted."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This is the kind of the countdown's mails.
+    # The kind of email that the countdown sends.
     kind = TextField()
     warnings = IntegerField(default=0)
-    # The countdown began at this time, or sent its last warning then.
+    # When the countdown started or sent its latest warning.
     stepped_at = BigIntegerField()
-    # The owner first read one of the warnings at this time.
+    # When the owner first read one of the warnings.
     seen_at = BigIntegerField(null=True)
 
     class Meta:
@@ -214,12 +216,15 @@ class Countdown(Table):
 
 
 class IncomingTransaction(Table):
-    """Money that has arrived on a number of the operator. `incoming.transactions.Transaction` explains the columns."""
+    """Money received on one of the admin's numbers.
+
+    See `incoming.transactions.Transaction` for the columns.
+    """
 
     transaction_key = TextField(primary_key=True)
     transaction_id = TextField()
     source = TextField()
-    # This is a decimal number, because a transaction can have cents.
+    # A decimal number, because a transaction can include cents.
     amount = TextField(null=True)
     currency = TextField()
     other_key = TextField(index=True)
@@ -239,7 +244,7 @@ class IncomingTransaction(Table):
 
 
 class IncomingReversal(Table):
-    """Money that went back to its payer. `incoming.transactions.Reversal` explains the columns."""
+    """Money that was returned to its payer. See `incoming.transactions.Reversal` for the columns."""
 
     reversal_id = TextField(primary_key=True)
     named_keys = TextField()
@@ -251,18 +256,18 @@ class IncomingReversal(Table):
 
 
 class TransactionAlias(Table):
-    """A further ID that a payment has used up, such as that of the payer's network. It never expires."""
+    """An additional ID used by a payment, such as the one from the payer's network. It never expires."""
 
     transaction_key = TextField(primary_key=True)
     payment_id = TextField()
 
 
 class Wallet(Table):
-    """A mobile money account of the operator, as the forwarder sees it: a sender of SMS on one SIM card."""
+    """One of the admin's mobile money accounts, as the forwarder sees it: an SMS sender on one SIM card."""
 
     sender = TextField()
     sim = TextField()
-    # This is a `balances.RunningBalance` as JSON.
+    # A `balances.RunningBalance` as JSON.
     running_balance = TextField()
 
     class Meta:
@@ -270,9 +275,9 @@ class Wallet(Table):
 
 
 class LastDelivery(Table):
-    """The forwarder's last delivery with one `forwarder.Outcome`."""
+    """The forwarder's latest delivery for each `forwarder.Outcome`."""
 
     outcome = TextField(primary_key=True)
     delivered_at = BigIntegerField()
-    # This is "" unless the SMS was a receipt.
+    # Empty unless the message was a payment SMS.
     sender = TextField()

@@ -1,8 +1,9 @@
-"""Recognise the payments and vouchers that release 0.4.0 cannot represent, for `cloudgrpc upgrade --back`.
+"""Identify payments and vouchers that release 0.4.0 can't represent, for `cloudgrpc upgrade --back`.
 
-That release knows only Campay's payments and an operator's vouchers, all in XAF. It would credit a gift to its buyer,
-ask Campay about a transfer, and read any amount as francs. So the journal hides such rows from it, and going back
-names them as lost. All other rows have only defaults in the columns that the release lacks.
+That release only supports Campay payments and admin-created vouchers, all in XAF. It would credit a gift to the
+customer who bought it, ask Campay about a transfer, and treat every amount as francs. The journal therefore hides such
+rows from it, and a downgrade reports them as lost. All other rows have only default values in the columns that 0.4.0
+lacks.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from cloudgrpc.meta.payments.models import Payment, Voucher
 if TYPE_CHECKING:
     from cloudgrpc.meta.models import Table
 
-# This migration has added transfers, gifts and currencies, with these columns.
+# The migration that added transfers, gifts and currencies, and the columns that it added.
 STEP = "0020_selling"
 COLUMNS: dict[type[Table], set[str]] = {
     Payment: {
@@ -39,7 +40,10 @@ COLUMNS: dict[type[Table], set[str]] = {
 
 @dataclass(frozen=True)
 class Counts:
-    """The open and completed payments, and the unused vouchers, that 0.4.0 cannot hold. Each is counted once."""
+    """Counts of the open or completed payments and the unused vouchers that 0.4.0 can't represent.
+
+    Each is counted only once.
+    """
 
     gifts: int
     transfers: int
@@ -47,10 +51,10 @@ class Counts:
 
 
 def conditions() -> dict[type[Table], Any]:
-    """Return, for payments and for vouchers, the condition for a row that 0.4.0 cannot represent."""
+    """Map the payment and voucher tables to conditions matching the rows that 0.4.0 can't represent."""
     is_part_of_gift = Payment.is_gift | Payment.payment_id.in_(_gift_redemptions())
-    # A rebuilt payment has these zeros until its buyer is found. The checks of 0.4.0 refuse them, and that release
-    # rebuilds the payment from Campay's list itself.
+    # These values are 0 in a rebuilt payment until its customer is found. The checks in 0.4.0 reject that, and 0.4.0
+    # rebuilds the payment from Campay's history by itself.
     has_unknown_offer = (Payment.storage_bytes == 0) | (Payment.price_xaf == 0)
     is_in_other_currency = Payment.currency != DEFAULT_CURRENCY
     return {
@@ -60,7 +64,10 @@ def conditions() -> dict[type[Table], Any]:
 
 
 def count() -> Counts:
-    """Count what going back to a release before STEP loses. A gift counts as a gift, however it was paid."""
+    """Count what a downgrade to a release before `STEP` would lose.
+
+    A gift counts as a gift, however it was paid for.
+    """
     payments = Payment.select().where(Payment.state.in_([*OPEN, State.COMPLETED]))
     own_purchases = payments.where(~Payment.is_gift)
     other_payments = own_purchases.where(
@@ -77,5 +84,5 @@ def count() -> Counts:
 
 
 def _gift_redemptions() -> Any:
-    """Return the query for the IDs of the payments by which gifts were redeemed."""
+    """Return a query for the IDs of the payments that redeemed gifts."""
     return Voucher.select(Voucher.payment_id).where(Voucher.purchase_id != "")

@@ -1,4 +1,4 @@
-"""Let operators refund and close payments. Each change also records an event."""
+"""Let admins refund and close payments. Each change also records an event."""
 
 from __future__ import annotations
 
@@ -25,23 +25,24 @@ if TYPE_CHECKING:
 
 
 def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tuple[Payment, int, int]:
-    """Mark a payment as refunded, and remove its storage from the account.
+    """Mark a payment as refunded and remove its storage from the account.
 
-    Return the payment, and the account's quota and used bytes, both 0 if the account was deleted.
-    A gift that was used loses its storage in the recipient's account. An unused one can no longer be redeemed.
-    This sends no money. It only records the refund.
+    Return the payment and the account's quota and usage in bytes (both 0 if the account was deleted). For a redeemed
+    gift, the storage is removed from the recipient's account. An unredeemed gift can no longer be redeemed. This only
+    records the refund; it doesn't send any money.
+
     Raises: PaymentUnknown, NotRefundable.
     """
-    # While this lock is held, nobody redeems a gift.
+    # Holding this lock stops gifts from being redeemed.
     overcommit.lock_quotas()
     payment = known(payment_id)
     redemption = known(payment.redemption_id) if payment.redemption_id else None
-    # Lock the account that holds the storage before its payment, as `payments.complete` does, to avoid a deadlock.
+    # To avoid a deadlock, lock the account that has the storage before the payment, as `payments.complete` does.
     holder_id = (redemption or payment).account_id
     holder = locked(Account.select().where(Account.account_id == holder_id, Account.root_id != "")).first()
     if not _take_back(payment, reason, visitor, operator):
         raise NotRefundable(status_=known(payment_id).state)
-    # The reason is written for the buyer, so the recipient does not get it.
+    # The reason is meant for the customer who bought the gift, so don't show it to the recipient.
     if redemption and _take_back(redemption, "", visitor, operator) and holder:
         notices.add(holder.email, GiftRefunded(tier_name=redemption.tier_name, bytes=redemption.storage_bytes))
     account = Account.get_or_none(Account.account_id == payment.account_id)
@@ -49,7 +50,7 @@ def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tup
 
 
 def _take_back(payment: Payment, reason: str, visitor: Visitor, operator: str) -> bool:
-    """Mark a payment as refunded, and remove the storage that it added. Return False if it is not completed."""
+    """Mark a payment as refunded and remove the storage it added. Return False if it isn't completed."""
     payment_id = payment.payment_id
     refunded_at = now()
     if not change(
@@ -74,7 +75,9 @@ def _take_back(payment: Payment, reason: str, visitor: Visitor, operator: str) -
 
 
 def close(payment_id: str, reason: str, visitor: Visitor, operator: str) -> Payment:
-    """Close a payment for which no money is expected any more. If money arrives later, the storage is still added.
+    """Close a payment whose money is no longer expected.
+
+    If the money arrives later, the storage will still be added.
 
     Raises: PaymentUnknown, NotClosable.
     """
@@ -89,7 +92,7 @@ def close(payment_id: str, reason: str, visitor: Visitor, operator: str) -> Paym
         is_unclear=False,
         reason=reasons.Closed(reason=reason),
         attention="",
-        # The operator has settled a rebuilt payment by hand, so it must not be credited automatically as well.
+        # The admin has resolved a rebuilt payment manually, so it must not also be credited automatically.
         look_at=Case(None, [(Payment.account_id == "", None)], Payment.look_at),
     ):
         raise NotClosable(status_=known(payment_id).state)
@@ -97,5 +100,5 @@ def close(payment_id: str, reason: str, visitor: Visitor, operator: str) -> Paym
 
 
 def record_reconciling(payment_id: str, visitor: Visitor, operator: str) -> None:
-    """Record that an operator asked Campay about a payment. Raises: PaymentUnknown."""
+    """Record that an admin checked a payment with Campay. Raises: PaymentUnknown."""
     record(known(payment_id), kinds.PaymentReconciled, visitor=visitor, operator=operator)

@@ -1,4 +1,4 @@
-"""Change a payment by one conditional UPDATE, and record the event."""
+"""Change a payment with a single conditional UPDATE, and record the event."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Change(TypedDict, total=False):
-    """The columns that a step of a payment can set. A value may be an SQL expression."""
+    """The columns that a payment update can set. A value may be an SQL expression."""
 
     state: object
     is_unclear: bool
@@ -49,8 +49,8 @@ def change(
     operator: str = "",
     **columns: Unpack[Change],
 ) -> bool:
-    """Change the columns of a payment if it meets the condition, and record an event. Return whether it was changed."""
-    # An entry of a catalogue is stored twice: as its English words, and as code and facts for translation.
+    """Update a payment and record an event if it matches the condition. Return whether it was updated."""
+    # A catalogue entry is stored twice: as English text, and as a code with parameters for translation.
     if isinstance(reason := columns.get("reason"), Entry):
         columns["reason"] = str(reason)
         columns["reason_coded"] = json.dumps(reason.coded())
@@ -64,7 +64,11 @@ def change(
 
 
 def record(payment: Payment, kind: type[OfPayment], *, visitor: Visitor | None = None, operator: str = "") -> None:
-    """Record an event about a payment. Its cause is the `operator`, else the buyer as `visitor`, else the cluster."""
+    """Record an event for a payment.
+
+    The event is attributed to the admin (`operator`) if given, otherwise to the customer (`visitor`), otherwise to the
+    cluster.
+    """
     event = kind(
         payment_id=payment.payment_id,
         email=payment.email,

@@ -1,4 +1,4 @@
-"""List payments by pages, and calculate their totals."""
+"""Paginate payments and calculate their totals."""
 
 from __future__ import annotations
 
@@ -16,26 +16,29 @@ from cloudgrpc.meta.payments.models import JoinedRequest, Payment, TransactionAl
 
 DAY_US = 86_400_000_000
 
-# A gift that was used counts with its redemption, and must not count again with its purchase.
+# A redeemed gift is counted through its redemption, so its purchase must not be counted as well.
 _SOLD_BYTES = Case(None, [(Payment.redemption_id == "", Payment.storage_bytes)], 0)
 
-# A place is the creation time and the ID of the last payment on a page. The next page begins after it.
+# The creation time and ID of the last payment on a page. The next page starts after it.
 Place = tuple[int, str]
 
 
 @dataclass(frozen=True)
 class Filter:
-    """The conditions for payments in a list. None and empty values match all. Times are microseconds since 1970."""
+    """Criteria for listing payments. None and empty values match everything.
+
+    Times are microseconds since 1970.
+    """
 
     account_id: str = ""
-    # This is an account ID, or the e-mail address that the buyer had at the time.
+    # An account ID, or the email address that the customer had at the time of purchase.
     user: str = ""
     state: str = ""
     since: int | None = None
     until: int | None = None
     only_attention: bool = False
     id_begins: str = ""
-    # This is Campay's reference, or that of the mobile operator.
+    # A reference from either Campay or the mobile network.
     reference: str = ""
 
     def condition(self) -> Any:
@@ -43,7 +46,7 @@ class Filter:
         if self.account_id:
             wanted &= Payment.account_id == self.account_id
         if self.user:
-            # A payment keeps the address of its time, and the account may have another one now.
+            # A payment keeps the email address it was made with, but the account's address may have changed since.
             owner_id = Account.select(Account.account_id).where(Account.email == self.user.lower()).scalar()
             wanted &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
         if self.state:
@@ -53,10 +56,10 @@ class Filter:
         if self.until is not None:
             wanted &= Payment.created_at < self.until
         if self.only_attention:
-            # The condition is written as in the partial index. Otherwise SQLite would not use the index.
+            # Written exactly as in the partial index, or SQLite wouldn't use the index.
             wanted &= SQL("attention <> ''")
         if self.id_begins:
-            # IDs are hexadecimal, so "g" sorts after every ID with this beginning.
+            # IDs are hexadecimal, so appending "g" sorts after every ID with this prefix.
             wanted &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
             key = transaction_ids.key(self.reference)
@@ -74,15 +77,14 @@ class Filter:
 
 @dataclass(frozen=True)
 class Totals:
-    """Totals of the selected payments.
+    """Totals for the selected payments.
 
-    The keys of `days` are the beginnings of days, in microseconds since 1970. The values are the revenue and the
-    number of completed payments.
+    `days` maps the start of each day, in microseconds since 1970, to its revenue and number of completed payments.
     """
 
-    # The amounts add up only the payments in this currency. The counts and `sold_bytes` include all payments.
+    # The amounts only include payments in this currency. The counts and `sold_bytes` include all payments.
     currency: str
-    # Further selected payments were paid in these currencies.
+    # Any other currencies that the selected payments were paid in.
     other_currencies: list[str]
     by_state: dict[str, int]
     unclear: int
@@ -90,13 +92,13 @@ class Totals:
     revenue_xaf: int
     refunded_xaf: int
     sold_bytes: int
-    # For each mode, this holds the amount that was paid, including refunded payments, and their fees in cents.
+    # The amount paid (including refunded payments) and the fees in cents, per mode.
     by_mode: dict[str, tuple[int, int]]
     days: dict[int, tuple[int, int]]
 
 
 def page(wanted: Filter, after: Place | None, limit: int) -> tuple[list[Payment], Place | None]:
-    """Return a page of payments, the newest first, and the `after` of the next page, or None at the end."""
+    """Return a page of payments, newest first, and the next page's `after` cursor (None at the end)."""
     condition = wanted.condition()
     if after:
         earlier = (Payment.created_at == after[0]) & (Payment.payment_id < after[1])
@@ -108,9 +110,9 @@ def page(wanted: Filter, after: Place | None, limit: int) -> tuple[list[Payment]
 
 
 def totals(wanted: Filter, currency: str) -> Totals:
-    """Add up the payments that match a filter. Revenue and sold storage leave out the refunded ones.
+    """Calculate totals for the payments that match a filter.
 
-    Amounts are added only within `currency`.
+    Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`.
     """
     condition = wanted.condition()
     is_in_currency = Payment.currency == currency
@@ -133,9 +135,9 @@ def totals(wanted: Filter, currency: str) -> Totals:
         other_currencies=sorted(code for (code,) in others),
         by_mode={mode: (int(amount), int(fees or 0)) for mode, amount, fees in by_mode},
         by_state=counts,
-        # Campay may have been asked to collect these payments, but has not confirmed that.
+        # Campay may have received a collection request for these payments, but hasn't acknowledged it.
         unclear=Payment.select().where(condition & Payment.is_unclear).count(),
-        # An operator must check these payments.
+        # These payments need admin review.
         attention=Payment.select().where(condition & (Payment.attention != "")).count(),
         revenue_xaf=money.get(State.COMPLETED, 0),
         refunded_xaf=money.get(State.REFUNDED, 0),
@@ -145,18 +147,19 @@ def totals(wanted: Filter, currency: str) -> Totals:
 
 
 def _days(condition: Any) -> dict[int, tuple[int, int]]:
-    """Return the revenue and the number of completed payments for each day, without refunded and free ones."""
+    """Return each day's revenue and number of completed payments, excluding refunded and free ones."""
     completed = condition & (Payment.state == State.COMPLETED) & (Payment.amount_xaf > 0)
-    # Integer division rounds down to the day. The operator % is avoided, because peewee takes it for LIKE.
+    # Integer division rounds down to the start of the day. Don't use %, which peewee translates to LIKE.
     day = Payment.completed_at / DAY_US * DAY_US
     query = Payment.select(day, fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id)).where(completed)
     return {int(first): (int(amount), count) for first, amount, count in rows(query.group_by(day).order_by(day))}
 
 
 def bought(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, str]]:
-    """Return by tier how often an account bought it for itself, and the IDs of its open payment and open gift.
+    """Return an account's purchase counts, open payment IDs and open gift IDs, each keyed by tier.
 
-    A gift whose transfer was claimed is left out, because it does not stand in the way of the next one.
+    The counts only include what the account bought for itself. A gift whose transfer has been claimed is left out,
+    because it doesn't block the next gift.
     """
     counts: dict[str, int] = defaultdict(int)
     open_payments: dict[str, str] = {}
@@ -174,7 +177,7 @@ def bought(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, s
 
 
 def joined_requests(account_id: str) -> dict[str, list[str]]:
-    """Return by payment the IDs of the account's requests that joined it."""
+    """Map each of the account's payments to the IDs of the requests that joined it."""
     found: dict[str, list[str]] = {}
     query = JoinedRequest.select(JoinedRequest.payment, JoinedRequest.request_id)
     for payment_id, request_id in rows(query.where(JoinedRequest.account_id == account_id)):

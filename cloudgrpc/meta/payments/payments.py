@@ -1,7 +1,7 @@
-"""Change the states of payments, and add the storage that was bought.
+"""Change payment states and add purchased storage.
 
-Each change is one conditional UPDATE, and records its event in the same transaction. `core.payments.payment_states`
-explains the states.
+Each change is a single conditional UPDATE that records its event in the same transaction. See
+`core.payments.payment_states` for the states.
 """
 
 from __future__ import annotations
@@ -40,18 +40,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
-# One payment remembers this many requests besides its own.
+# The maximum number of requests that can join a payment, in addition to the one that started it.
 MAX_JOINED = 100
 
 JOINED_WAIT_S = 60
 
-# This is the largest quota in bytes, which is well below the limit of the column.
+# The maximum quota in bytes, well below the column's limit.
 MAX_QUOTA = 1 << 60
 
 
 @dataclass(frozen=True)
 class Order:
-    """A buyer's order. Most digits of `phone` are hidden, and `mode` is config.Campay.mode."""
+    """A customer's order. `phone` has most of its digits masked, and `mode` is config.Campay.mode."""
 
     offer: Offer
     mode: str
@@ -60,20 +60,21 @@ class Order:
     request_id: str | None
     sealed_phone: str = ""
     seller: str = ""
-    # A transfer goes to this place.
+    # The payment number that a transfer is sent to.
     place: Place | None = None
 
 
 def begin(
     caller: Caller, order: Order, promise: OvercommitPolicy, rules: Sequence[RateLimit], visitor: Visitor
 ) -> tuple[Payment, bool]:
-    """Return a payment for this order, and whether it is new.
+    """Return a payment for this order, and whether it's new.
 
-    A buyer can have only one open payment and one unclaimed gift for each tier, and one payment for each `request_id`.
-    If there is one already, it is returned. `rules` limit how often new payments may begin.
+    A customer can only have one open payment and one unclaimed gift per tier, and one payment per `request_id`. If a
+    matching payment already exists, it's returned. `rules` are the rate limits for new payments.
 
     `promise` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The caller
-    must call `mark_requested` before it asks Campay for the money.
+    must call `mark_requested` before asking Campay to collect the money.
+
     Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
     overcommit.lock_quotas()
@@ -93,10 +94,10 @@ def begin(
         check_available(caller.account_id, offer.storage_bytes, offer.days, promise)
     if offer.days and not offer.is_gift and order.place is None:
         locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
-        # The encrypted number is kept, so that it can be offered for the renewal.
+        # Keep the encrypted phone number so that it can be suggested for the renewal.
         plans.remember_payer(caller.account_id, order.provider, order.sealed_phone)
     payment = Payment.create(
-        # The ID contains digests of buyer and offer, so a lost payment can be rebuilt from Campay's list.
+        # The ID contains digests of the customer and the offer, so a lost payment can be rebuilt from Campay's history.
         payment_id=payment_ids.written(new_id(), Cluster.get().cluster_id, caller.email, offer),
         account_id=caller.account_id,
         email=caller.email,
@@ -118,7 +119,7 @@ def begin(
         state=State.PENDING,
         place_name=order.place.name if order.place else "",
         place_number=order.place.number if order.place else "",
-        # If the payment is still pending then, its gateway has crashed before it asked Campay.
+        # If the payment is still pending by then, its gateway crashed before contacting Campay.
         look_at=None if order.mode == TRANSFER else now() + states.NEVER_SENT_US,
         created_at=now(),
     )
@@ -143,11 +144,12 @@ def _order_notice(offer: Offer, place: Place) -> Ordered:
 def check_available(account_id: str, storage_bytes: int, days: int, promise: OvercommitPolicy) -> None:
     """Check that this storage can be sold. Raises: SoldOut.
 
-    A renewal always can, also a late one while the files exceed the quota. So can what only covers stored files.
+    A renewal is always allowed, even a late one while the account is over quota. So is a purchase that only covers
+    files that are already stored.
     """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
-    # A purchase with `days` takes the place of the present plan's storage, and any other adds to the quota.
+    # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
     after = quota + storage_bytes - (plans.of(account_id).storage_bytes if days else 0)
     last = plans.to_renew(account_id) if days and account.used_bytes > quota else None
     if after > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
@@ -159,15 +161,15 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
 
 
 def _check_gift_available(buyer_id: str, storage_bytes: int, promise: OvercommitPolicy) -> None:
-    """Check that all of a gift's storage can be sold, on top of what its buyer has. Raises: SoldOut."""
+    """Check that a gift's full storage can be sold, on top of the customer's own. Raises: SoldOut."""
     buyer = Account.get_by_id(buyer_id)
     overcommit.check_sale(buyer_id, max(buyer.quota_bytes, buyer.used_bytes) + storage_bytes, promise)
 
 
 def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
-    """Return the offer as it was when this request first bought this tier, or None if it has not.
+    """Return the offer that this request originally accepted for this tier, or None if there isn't one.
 
-    A retry thus gets the terms of its first attempt, even if the operator has changed the tier since.
+    This gives a retry the same terms as the first attempt, even if the admin has since changed the tier.
     """
     payment = _answered(caller, request_id)
     if payment is None or payment.tier_id != tier_id:
@@ -187,16 +189,17 @@ def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offe
 
 
 def mark_requested(payment_id: str, wait_us: int) -> bool:
-    """Change a pending payment to processing. Only the caller that gets True may ask Campay to collect the money.
+    """Move a pending payment to processing.
 
-    If Campay's reply is not recorded within `wait_us`, the gateway looks for the payment at Campay.
+    Only the caller that gets True may ask Campay to collect the money. If Campay's response isn't recorded within
+    `wait_us`, the gateway searches for the payment at Campay.
     """
     return change(
         payment_id,
         Payment.state == State.PENDING,
         kinds.PaymentRequested,
         state=State.PROCESSING,
-        # Until Campay's reply is recorded, nobody knows whether it has got the request.
+        # Until Campay's response is recorded, we can't know whether it received the request.
         is_unclear=True,
         look_at=now() + wait_us,
     )
@@ -213,11 +216,12 @@ def collected(
 ) -> bool:
     """Record Campay's reference for a payment.
 
-    Return False if the payment already has a reference, or if another payment has this one. After `wait_us` the gateway
-    asks Campay for the result. `visitor` and `operator` are the caller and the name of the admin key, if an operator
-    entered the reference by hand.
-    Campay has only accepted the request, and the buyer has not necessarily paid. `ussd_code` is what the buyer can dial
-    to approve it.
+    Return False if the payment already has a reference or another payment has this one. The gateway polls Campay for
+    the result after `wait_us`. If an admin entered the reference manually, `visitor` is the caller and `operator` is
+    the admin key's name.
+
+    A reference only means that Campay accepted the request, not that the customer has paid. The customer can dial
+    `ussd_code` to approve the payment.
     """
     if _has(reference):
         return False
@@ -237,7 +241,10 @@ def collected(
 
 
 def refused(payment_id: str, reason: reasons.Failure) -> bool:
-    """Record that Campay refused to collect the money. A payment that was cancelled meanwhile stays cancelled."""
+    """Record that Campay rejected the collection request.
+
+    A payment that was cancelled in the meantime stays cancelled.
+    """
     return change(
         payment_id,
         Payment.reference.is_null() & Payment.state.in_([State.PROCESSING, State.CANCELLED]) & Payment.is_unclear,
@@ -250,9 +257,9 @@ def refused(payment_id: str, reason: reasons.Failure) -> bool:
 
 
 def unclear(payment_id: str, reason: str) -> bool:
-    """Record that Campay may or may not have got the request. The gateway then looks for the payment at Campay.
+    """Record that it's unknown whether Campay received the request, so the gateway searches for it there.
 
-    `reason` is shown to the buyer. Return False if Campay's answer has been recorded in the meantime.
+    `reason` is shown to the customer. Return False if Campay's response has been recorded in the meantime.
     """
     is_unclear = Payment.reference.is_null() & Payment.is_unclear
     return change(
@@ -265,7 +272,7 @@ def unclear(payment_id: str, reason: str) -> bool:
 
 
 def unsent(payment_id: str) -> bool:
-    """Mark an old pending payment as failed. Its gateway crashed before it asked Campay for the money."""
+    """Mark a stale pending payment as failed, because its gateway crashed before contacting Campay."""
     return change(
         payment_id,
         (Payment.mode != TRANSFER)
@@ -286,15 +293,18 @@ def note_details(payment_id: str, operator_reference: str, fee_cents: int | None
 
 
 def complete(payment_id: str) -> bool:
-    """Complete a payment that Campay's record confirms, and add its storage once.
+    """Complete a payment that Campay's record confirms, and add its storage exactly once.
 
-    Return False if the storage was added before, or if the account was deleted.
+    Return False if the storage has already been added or the account has been deleted.
     """
     return crediting.complete(payment_id, known(payment_id).account_id)
 
 
 def fail(payment_id: str, reason: reasons.Failure) -> bool:
-    """Mark a payment as failed, because Campay reports that. If it reports a success later, the storage is added."""
+    """Record that Campay reported a payment as failed.
+
+    If Campay later reports success, the storage will still be added.
+    """
     return change(
         payment_id,
         Payment.state == State.PROCESSING,
@@ -308,9 +318,9 @@ def fail(payment_id: str, reason: reasons.Failure) -> bool:
 
 
 def flag(payment_id: str, attention: reasons.Attention, *, is_fallback: bool = False) -> bool:
-    """Mark a payment for an operator, with the reason. Return False if it had that mark before.
+    """Flag a payment for admin review. Return False if it was already flagged for this reason.
 
-    With `is_fallback`, a payment that is already marked keeps its reason, because that is more specific.
+    With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
     """
     is_change = Payment.attention == "" if is_fallback else Payment.attention != str(attention)
     return change(
@@ -322,28 +332,28 @@ def flag(payment_id: str, attention: reasons.Attention, *, is_fallback: bool = F
 
 
 def waits(payment_id: str) -> None:
-    """Remove the mark for an operator, because Campay's record is correct and the payment is still pending there.
+    """Clear the review flag, because Campay's record is correct and shows the payment as still pending.
 
-    Payments that have been open for too long keep the mark.
+    Payments that have been open for too long stay flagged.
     """
     is_young = (Payment.attention != "") & (Payment.created_at > now() - states.GIVE_UP_US)
     Payment.update(attention="").where((Payment.payment_id == payment_id) & is_young).execute()
 
 
 def unknown_there(payment_id: str) -> bool:
-    """Mark a payment for an operator, because Campay does not know it, unless it is too recent to be listed there."""
+    """Flag a payment that's unknown to Campay for review, unless it's too recent to be listed there."""
     if known(payment_id).created_at > now() - states.UNKNOWN_AFTER_US:
         return False
     return flag(payment_id, reasons.UnknownThere())
 
 
 def cancel(caller: Caller, payment_id: str, visitor: Visitor) -> Payment:
-    """Cancel a payment for the buyer. If money arrives later, the storage is still added.
+    """Cancel a payment for the customer. If the money arrives later, the storage will still be added.
 
     Raises: PaymentUnknown, PaymentEnded.
     """
     payment = owned(caller, payment_id)
-    # The account is locked before its payment, as in `crediting.complete`, to avoid a deadlock.
+    # To avoid a deadlock, lock the account before the payment, as `crediting.complete` does.
     locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
     cancelled = change(
         payment_id,
@@ -351,32 +361,33 @@ def cancel(caller: Caller, payment_id: str, visitor: Visitor) -> Payment:
         kinds.PaymentCancelled,
         visitor=visitor,
         state=State.CANCELLED,
-        # Campay was never asked about a pending payment, so there is nothing to look for.
+        # A pending payment was never sent to Campay, so there's nothing to poll for.
         look_at=Case(None, [(Payment.state == State.PENDING, None)], Payment.look_at),
     )
     payment = Payment.get_by_id(payment.payment_id)
     if not cancelled and payment.state != State.CANCELLED:
         raise PaymentEnded(status_=payment.state)
-    # A claim may have kept a plan beyond its end.
+    # The claim may have extended a plan past its expiry.
     if payment.claimed_at and payment.days:
         plans.settle(payment.account_id)
     return payment
 
 
 def wake(payment_id: str) -> None:
-    """Make the gateway ask Campay about a payment in the next round."""
+    """Make the gateway check a payment with Campay in the next maintenance run."""
     Payment.update(look_at=now()).where(
         (Payment.payment_id == payment_id) & Payment.state.in_(states.CREDITABLE)
     ).execute()
 
 
 def take_due(mode: str, often_us: int, limit: int) -> list[str]:
-    """Return the payments about which the caller must ask Campay now.
+    """Return the IDs of the payments that the caller must now check with Campay.
 
-    Only one caller gets each payment, because this function also records when Campay must be asked next. If this is the
-    last time, an unfinished payment is marked for an operator.
-    `mode` is that of this gateway's Campay account, which knows no payments of other modes. `often_us` is the interval
-    for a new payment. It grows with the payment's age.
+    Each payment goes to only one caller, because this function also schedules its next check. If this is the final
+    check, an unfinished payment is flagged for admin review.
+
+    `mode` is the mode of this gateway's Campay account, which can't see payments made in other modes. `often_us` is the
+    polling interval for a new payment. The interval grows as the payment ages.
     """
     if not _is_any_due(now()):
         return []
@@ -396,7 +407,7 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
 
 
 def give_up_elsewhere(mode: str, limit: int) -> None:
-    """Mark old payments of other modes for an operator, because this gateway cannot ask Campay about them."""
+    """Flag old payments from other modes for review, because this gateway can't check them with Campay."""
     if not _is_any_due(now()):
         return
     old = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
@@ -409,7 +420,7 @@ def give_up_elsewhere(mode: str, limit: int) -> None:
 
 
 def _age_us(payment: Payment, moment: int) -> int:
-    """Return a payment's age. Only by a confirmed time is it old enough to be given up."""
+    """Return a payment's age. Only confirmed time can make it old enough to give up on."""
     return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
 
 
@@ -419,7 +430,7 @@ def _give_up(payment: Payment, attention: reasons.Attention) -> None:
 
 
 def known(payment_id: str) -> Payment:
-    """Return a payment. Raises: PaymentUnknown."""
+    """Return the payment with this ID. Raises: PaymentUnknown."""
     payment: Payment | None = Payment.get_or_none(Payment.payment_id == payment_id)
     if payment is None:
         raise PaymentUnknown
@@ -427,7 +438,7 @@ def known(payment_id: str) -> Payment:
 
 
 def owned(caller: Caller, payment_id: str) -> Payment:
-    """Return a payment of the caller. Raises: PaymentUnknown, also for another person's payment."""
+    """Return one of the caller's payments. Raises: PaymentUnknown, including if it's someone else's."""
     payment = known(payment_id)
     if payment.account_id != caller.account_id:
         raise PaymentUnknown
@@ -435,7 +446,7 @@ def owned(caller: Caller, payment_id: str) -> Payment:
 
 
 def named(payment_id: str, reference: str) -> Payment | None:
-    """Return the payment that a webhook call names, by our ID or else by Campay's reference."""
+    """Find the payment that a webhook refers to by our ID, falling back to Campay's reference."""
     by_id = Payment.get_or_none(Payment.payment_id == payment_id, Payment.mode != TRANSFER)
     return by_id or (Payment.get_or_none(Payment.reference == reference) if reference else None)
 
@@ -454,7 +465,10 @@ def _answered(caller: Caller, request_id: str | None) -> Payment | None:
 
 
 def _join(payment: Payment, request_id: str | None) -> None:
-    """Remember that a request got this payment. Its retry after the payment's end would otherwise start another."""
+    """Record that a request was given this payment.
+
+    Otherwise, retrying the request after the payment has finished would start a new one.
+    """
     if not request_id:
         return
     if JoinedRequest.select().where(JoinedRequest.payment == payment.payment_id).count() >= MAX_JOINED:
@@ -470,7 +484,10 @@ def _repeated(caller: Caller, order: Order) -> Payment | None:
 
 
 def _open(caller: Caller, order: Order) -> Payment | None:
-    """Return the caller's open payment for this tier and mode. Payments of other modes cannot be continued here."""
+    """Return the caller's open payment for this tier and mode.
+
+    Payments in other modes can't be continued here.
+    """
     mine = (Payment.account_id == caller.account_id) & is_same_product(order.offer.tier_id, is_gift=order.offer.is_gift)
     is_open = (Payment.mode == order.mode) & Payment.state.in_(states.OPEN)
     payment: Payment | None = Payment.get_or_none(mine & is_open)
@@ -478,9 +495,9 @@ def _open(caller: Caller, order: Order) -> Payment | None:
 
 
 def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
-    """Return the condition for the payments of which a buyer may have one open in each mode.
+    """Return the condition matching the payments of which a customer can only have one open per mode.
 
-    A gift whose transfer was claimed is not among them, so that a child can pay for both parents on one evening.
+    It excludes gifts whose transfer has been claimed, so that someone can buy gifts for both parents in one evening.
     """
     is_of_tier = Payment.tier_id == tier_id
     if is_gift:

@@ -1,7 +1,7 @@
-"""Store the places to pay, as one row of the site's settings.
+"""Store the payment numbers as a single row in the site settings.
 
-Whoever changes them redirects the buyers' money. So the row records who changed it and when, for an alert, and it is
-in the journal, so that a restore does not bring back a number that the operator has lost.
+Anyone who changes the numbers redirects customers' money, so the row records who changed it and when, for use in an
+alert. The row is also journalled, so that a restore doesn't bring back a number that the admin has lost.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.nodes.peers import Visitor
 
-# This is the name of the row.
+# The row's name.
 SETTING = "places"
 
 
 class PlaceList(msgspec.Struct, frozen=True):
-    """The places to pay, and their last change."""
+    """The payment numbers, with details of their last change."""
 
     places: tuple[Place, ...] = ()
     changed_at: int = 0
@@ -38,7 +38,7 @@ class PlaceList(msgspec.Struct, frozen=True):
         return "; ".join(f"{place.name} {place.number} ({place.holder})" for place in self.places) or "none"
 
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads first use a type concurrently.
 _DECODER = msgspec.json.Decoder(PlaceList)
 
 
@@ -52,19 +52,19 @@ def current() -> tuple[Place, ...]:
 
 
 def replace(places: Sequence[Place], visitor: Visitor, operator: str) -> None:
-    """Replace all places. The same list again changes nothing, and causes no alert."""
+    """Replace all payment numbers. An identical list changes nothing and triggers no alert."""
     named_locks.lock(SETTING)
     before = stored()
     if tuple(places) == before.places:
         return
-    # A replay keeps the later of two lists, so the moment must rise even if the clock went back.
+    # A replay keeps the newer of two lists, so the timestamp must increase even if the clock went back.
     after = PlaceList(tuple(places), max(now(), before.changed_at + 1), operator)
     _store(after)
     events.record(kinds.PlacesChanged(places=after.summary), visitor=visitor, operator=operator)
 
 
 def replay(value: str) -> None:
-    """Take over the value that the row has in a journal, if that is later than this database's."""
+    """Apply the row's value from a journal if it's newer than the one in this database."""
     theirs = _DECODER.decode(value)
     if theirs.changed_at > stored().changed_at:
         _store(theirs)

@@ -1,4 +1,4 @@
-"""Keep an account's quota equal to what is valid of its purchases with a duration. See `core.payments.plans`."""
+"""Keep an account's quota in sync with its active time-limited purchases. See `core.payments.plans`."""
 
 from __future__ import annotations
 
@@ -31,7 +31,10 @@ def _due(moment: int, limit: int) -> Any:
 
 @dataclass(frozen=True)
 class Source:
-    """A part of an account's storage. `tier_name`: "" for what it has without a purchase. `until_at`: None for ever."""
+    """One part of an account's storage.
+
+    `tier_name` is "" for storage that wasn't purchased. `until_at` is None for permanent storage.
+    """
 
     storage_bytes: int
     tier_name: str = ""
@@ -41,9 +44,9 @@ class Source:
 
 
 def timeline(account_id: str, *planned: Purchase) -> list[Period]:
-    """Return the periods of storage that follow from an account's purchases with a duration, except refunded ones.
+    """Return the storage periods from an account's time-limited purchases, excluding refunded ones.
 
-    `planned` are further purchases that are not stored, for a preview.
+    `planned` adds purchases that haven't been saved, for a preview.
     """
     query = (
         StorageGrant.select(
@@ -62,7 +65,7 @@ def timeline(account_id: str, *planned: Purchase) -> list[Period]:
 
 
 def of(account_id: str) -> Plan:
-    """Return the account's row, or an empty one that is not stored."""
+    """Return the account's plan, or an empty, unsaved plan if it has none."""
     plan: Plan | None = Plan.get_or_none(Plan.account == account_id)
     return plan or Plan(account=account_id)
 
@@ -73,20 +76,20 @@ def remember_payer(account_id: str, provider: str, sealed_phone: str) -> None:
 
 
 def next_granted_at(account_id: str) -> int:
-    """Return the moment of a new purchase. It follows the earlier ones, even if the clock went back."""
+    """Return a timestamp for a new purchase that follows all earlier ones, even if the clock went back."""
     mine = StorageGrant.select(fn.MAX(StorageGrant.granted_at)).join(Payment).where(Payment.account_id == account_id)
     return int(max(now(), (mine.where(Payment.days > 0).scalar() or 0) + 1, of(account_id).settled_at))
 
 
 def due(limit: int) -> list[str]:
-    """Return accounts to settle. There are none while the time is unconfirmed."""
+    """Return the accounts whose plans are due to be settled, or none while the time is unconfirmed."""
     return _due(confirmed_now(), limit)
 
 
 def settle(account_id: str) -> list[Period]:
-    """Bring the quota up to date, and queue the mails that are due. Return the account's periods.
+    """Update the quota, queue any emails that are due, and return the account's periods.
 
-    While the time is unconfirmed, it stands still for the plan. Purchases count, and nothing runs out.
+    While the time is unconfirmed, the plan's clock is frozen: purchases still count, but nothing expires.
     """
     account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
     if account is None:
@@ -101,11 +104,11 @@ def settle(account_id: str) -> list[Period]:
     extension = plans.extension(periods, renewals, at)
     storage_bytes = period.storage_bytes if period else 0
     if extension and extension.storage_bytes > storage_bytes:
-        # The row keeps the end that has passed, until the operator decides or the extension is over.
+        # Keep the past expiry date in the row until the admin decides or the extension is over.
         storage_bytes = extension.storage_bytes
         period = None
     add_quota(account_id, storage_bytes - plan.storage_bytes)
-    # Storage that shrinks before its end, as by a refund, has not run out, and causes no mail.
+    # Storage that shrinks before its expiry date, such as after a refund, hasn't expired and triggers no email.
     if storage_bytes < plan.storage_bytes and plan.until_at <= at:
         plan.ended_at = plan.until_at
         _tell_end(account, plan.storage_bytes, plan.until_at)
@@ -113,14 +116,15 @@ def settle(account_id: str) -> list[Period]:
         plan.ended_at = None
     plan.storage_bytes = storage_bytes
     plan.settled_at = at
-    # A plan is checked daily even after its end, because a wrong clock may have caused that end.
+    # Check the plan daily even after it expires, because a wrong clock may have caused the expiry.
     plan.check_at = now() + DAY_US
     if period:
         moments = plans.reminders_at(period)
         passed = sum(moment <= at for moment in moments)
-        # One reminder is sent when more are due than before. The count begins again if the end has moved by a day.
+        # Send one reminder whenever more are due than before. The count resets if the expiry date has moved by a day or
+        # more.
         reminded = plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0
-        # A buyer whose renewal waits for the operator would pay twice after a reminder.
+        # Reminding a customer whose renewal is awaiting admin review would lead them to pay twice.
         if passed > reminded and not renewals:
             notices.add(account.email, PlanEnding(bytes=storage_bytes, until_at=period.until_at))
         plan.reminders = passed
@@ -133,7 +137,7 @@ def settle(account_id: str) -> list[Period]:
 
 
 def add_quota(account_id: str, size_bytes: int) -> None:
-    """Change a quota. An operator may have lowered it below what is now taken away."""
+    """Adjust a quota, stopping at 0: an admin may have lowered it below the amount being removed."""
     if size_bytes:
         after = Account.quota_bytes + size_bytes
         Account.update(quota_bytes=Case(None, [(after > 0, after)], 0)).where(
@@ -142,7 +146,7 @@ def add_quota(account_id: str, size_bytes: int) -> None:
 
 
 def sources(account_id: str) -> list[Source]:
-    """Return the parts of an account's quota, followed by the periods that are paid for and have not begun."""
+    """Return the parts of an account's quota, followed by paid periods that haven't started yet."""
     query = (
         Payment.select()
         .join(StorageGrant)
@@ -150,7 +154,7 @@ def sources(account_id: str) -> list[Source]:
     )
     payments = {payment.payment_id: payment for payment in query.order_by(Payment.completed_at)}
 
-    # A purchase without a duration lasts forever.
+    # A purchase without a duration is permanent.
     permanent = []
     for payment in payments.values():
         if not payment.days:
@@ -165,13 +169,13 @@ def sources(account_id: str) -> list[Source]:
                 Source(period.storage_bytes, payment.tier_name, payment.payment_id, period.from_at, period.until_at)
             )
 
-    # A plan that is extended for a claimed renewal has no running period, so its last purchase stands for it.
+    # A plan that's extended for a claimed renewal has no active period, so use its last purchase instead.
     renewal = to_renew(account_id) if plan.is_extended else None
     if renewal:
         until_at = plan.until_at + PATIENCE_US
         timed.insert(0, Source(plan.storage_bytes, renewal.tier_name, renewal.payment_id, plan.until_at, until_at))
 
-    # The rest of the quota is the free storage, or what an operator has granted.
+    # The rest of the quota is free storage or was granted by an admin.
     bought_bytes = plan.storage_bytes + sum(source.storage_bytes for source in permanent)
     unpaid_bytes = Account.get_by_id(account_id).quota_bytes - bought_bytes
     unpaid = [Source(unpaid_bytes)] if unpaid_bytes > 0 else []
@@ -179,13 +183,13 @@ def sources(account_id: str) -> list[Source]:
 
 
 def to_renew(account_id: str) -> Payment | None:
-    """Return the purchase that a renewal repeats."""
+    """Return the purchase that a renewal would repeat."""
     periods = timeline(account_id)
     return Payment.get_by_id(periods[-1].purchase.payment_id) if periods else None
 
 
 def claimed_renewals(account_id: str) -> list[ClaimedRenewal]:
-    """Return the account's transfers for storage with a duration that wait for the operator."""
+    """Return the account's transfers for time-limited storage that are awaiting admin review."""
     is_open_claim = (Payment.mode == TRANSFER) & (Payment.state == State.PROCESSING)
     query = Payment.select(Payment.storage_bytes, Payment.claimed_at)
     query = query.where(Payment.account_id == account_id, Payment.days > 0, ~Payment.is_gift, is_open_claim)
@@ -193,7 +197,7 @@ def claimed_renewals(account_id: str) -> list[ClaimedRenewal]:
 
 
 def earns_extension(payment: Payment) -> bool:
-    """Return whether a payment is a renewal that was claimed in time, and whose extension would be running now."""
+    """Return whether a payment is a renewal, claimed in time, whose extension would be active now."""
     if not payment.claimed_at or not payment.days or payment.is_gift:
         return False
     renewal = ClaimedRenewal(payment.storage_bytes, payment.claimed_at)

@@ -1,8 +1,8 @@
-"""Rebuild the payments that Campay has and that a restored database lacks, even after the replay of the journal.
+"""Rebuild payments that Campay has but a restored database lacks, even after the journal replay.
 
-Campay's list has a payment's ID and amount, but neither its buyer nor its tier. The ID contains digests of both, as
-`core.payments.payment_ids` explains. So a payment is first stored without an account. Once Campay has confirmed it, the
-gateway tries all accounts and offers against the ID, and credits the match.
+Campay's history includes a payment's ID and amount, but not its customer or tier. The ID contains digests of both (see
+`core.payments.payment_ids`), so the payment is first stored without an account. Once Campay has confirmed it, the
+gateway tests every account and offer against the ID and credits the match.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def add(listed: Listed, mode: str) -> bool:
-    """Record a transaction as an open payment without a buyer. Return False if the database has it."""
+    """Record a transaction as an open payment with no customer. Return False if it already exists."""
     is_same = (Payment.payment_id == listed.payment_id) | (Payment.reference == listed.reference)
     if Payment.select().where(is_same).exists():
         return False
@@ -36,10 +36,10 @@ def add(listed: Listed, mode: str) -> bool:
         payment_id=listed.payment_id,
         account_id="",
         email="",
-        # Only one payment of an account and tier may be open, so each of these needs a tier of its own.
+        # Only one payment can be open per account and tier, so each rebuilt payment needs a unique tier ID.
         tier_id=listed.payment_id,
         tier_name=listed.description,
-        # The storage is not known yet. `complete` fills it in before the payment gets an account.
+        # The storage isn't known yet. `complete` fills it in before the payment is assigned to an account.
         storage_bytes=0,
         price_xaf=amount_xaf,
         amount_xaf=amount_xaf,
@@ -55,10 +55,10 @@ def add(listed: Listed, mode: str) -> bool:
 
 
 def complete(payment_id: str, configured: SiteSettings) -> bool:
-    """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found.
+    """Credit a payment that Campay has confirmed to the customer identified by the payment's ID.
 
-    Campay has confirmed the payment. `configured` are the site's settings, whose present tiers are tried against the
-    ID. A payment that already has a buyer is completed like any other.
+    Return False if the customer or tier can't be found. `configured` is the site settings, whose current tiers are
+    tested against the ID. A payment that already has a customer is completed in the usual way.
     """
     overcommit.lock_quotas()
     payment = Payment.get_by_id(payment_id)
@@ -72,7 +72,7 @@ def complete(payment_id: str, configured: SiteSettings) -> bool:
     settings = site.current(configured)
     offer = _find_offer(payment, settings)
     if offer is None:
-        # The operator who must decide about the payment then sees who has paid.
+        # Show the admin who reviews this payment who paid it.
         Payment.update(email=buyer.email).where(is_it).execute()
         return False
 
@@ -86,16 +86,17 @@ def complete(payment_id: str, configured: SiteSettings) -> bool:
         quantity=offer.quantity,
         is_gift=offer.is_gift,
         seller=settings.seller,
-        # Outside the real modes, the charged amount can be less than the price.
+        # In modes that don't use real money, the amount charged can be less than the price.
         price_xaf=payment.amount_xaf if payment.mode in REAL_MODES else offer.price_xaf,
-        # The buyer may have another open payment for this tier, so this one must not be open until it is completed.
+        # The customer may have another open payment for this tier, so don't leave this one open while it's being
+        # completed.
         state=State.CANCELLED,
     ).where(is_it).execute()
     return crediting.complete(payment_id, buyer.account_id)
 
 
 def _plausible_amount_xaf(listed: Listed) -> int:
-    """Return the amount in Campay's list, or 0 if it is missing or more than any tier can cost."""
+    """Return the amount from Campay's history, or 0 if it's missing or more than any tier can cost."""
     if listed.amount_xaf is None or not 0 < listed.amount_xaf <= MAX_PRICE_XAF:
         return 0
     return listed.amount_xaf

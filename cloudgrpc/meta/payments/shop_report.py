@@ -1,4 +1,4 @@
-"""Add up what an operator wants to know of the shop."""
+"""Calculate the admin's shop report."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from cloudgrpc.meta.payments.models import Payment, Plan
 
 SOON_US = 14 * DAY_US
 
-# A purchase within this time after the end of a plan still counts as a renewal.
+# How long after a plan expires a purchase still counts as a renewal.
 RENEWAL_US = 30 * DAY_US
 
 YEAR_US = 365 * DAY_US
@@ -34,10 +34,13 @@ class Group:
 
 @dataclass(frozen=True)
 class Report:
-    """`months`: by month in UTC and currency, its `revenue_xaf`, `payments`, `fees_cents` and `refunded_xaf`.
+    """Sales, renewal and usage figures for the shop.
 
-    A refund counts in its own month.
-    `ending`: address, storage and end of the plans that end soon. `ended`, `renewed`: periods of the last year.
+    `months` maps each UTC month and currency to its `revenue_xaf`, `payments`, `fees_cents` and `refunded_xaf`. A
+    refund counts in the month it was made.
+
+    `ending` lists the email address, storage and expiry time of each plan that expires soon. `ended` and `renewed`
+    count the periods that expired in the last year, and how many of them were renewed.
     """
 
     months: dict[tuple[str, str], Counter[str]]
@@ -49,7 +52,11 @@ class Report:
 
 
 def report(mode: str, free_bytes: int) -> Report:
-    """`mode`: of the Campay account. Its payments count beside the real ones, so that a trial shows something."""
+    """Build the shop report.
+
+    `mode` is the Campay account's mode. Payments in that mode are counted along with real ones, so that a test setup
+    has something to show.
+    """
     moment = now()
     is_free = overcommit.is_free(free_bytes)
     ending = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
@@ -58,10 +65,10 @@ def report(mode: str, free_bytes: int) -> Report:
 
 
 def _months(mode: str) -> dict[tuple[str, str], Counter[str]]:
-    """Add up revenue, payments, fees and refunds by month in UTC and currency, such as ("2026-03", "KES").
+    """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
-    Payments of `mode` count beside the real ones. A refunded payment stays in the revenue of its month, and its refund
-    counts in the month of the refund.
+    Payments in `mode` are counted along with real ones. A refunded payment stays in its original month's revenue, and
+    the refund counts in the month it was made.
     """
     months: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
     for column, name in ((Payment.completed_at, "revenue_xaf"), (Payment.refunded_at, "refunded_xaf")):
@@ -69,7 +76,7 @@ def _months(mode: str) -> dict[tuple[str, str], Counter[str]]:
         sums = fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id), fn.SUM(Payment.fee_cents)
         query = Payment.select(day, Payment.currency, *sums).group_by(day, Payment.currency)
         query = query.where(column.is_null(False), Payment.mode.in_([*REAL_MODES, mode]))
-        # The redemption of a gift or of a free voucher has no amount, and is no sale.
+        # Redeeming a gift or a free voucher has no amount and isn't a sale.
         query = query.where(Payment.amount_xaf > 0)
         for day_at, currency, amount, count, fees in rows(query):
             more = {"payments": count, "fees_cents": int(fees or 0)} if name == "revenue_xaf" else {}

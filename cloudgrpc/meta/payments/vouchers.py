@@ -1,4 +1,7 @@
-"""Store vouchers. Redeeming one makes a completed payment, so history, receipts and refunds know no difference."""
+"""Store vouchers.
+
+Redeeming a voucher creates a completed payment, so history, receipts and refunds treat it like any other payment.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +28,17 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 
-# Operators list and revoke only their own vouchers. A gift that a customer has bought ends by a refund.
+# Admins can only list and revoke admin-created vouchers. A gift bought by a customer is revoked by refunding it.
 _IS_OPERATORS = ~Voucher.is_revoked & (Voucher.purchase_id == "")
 
 
 @dataclass(frozen=True)
 class Preview:
-    """`periods`: those of the account after redeeming. `former_until_at`: their present end, if that is later."""
+    """The effect of redeeming a voucher.
+
+    `periods` are the account's periods after redemption. `former_until_at` is the current expiry time, if it's later
+    than the new one.
+    """
 
     voucher: Voucher
     periods: list[Period]
@@ -39,7 +46,7 @@ class Preview:
 
 
 def add(digests: Sequence[str], offer: Offer, note: str, operator: str) -> list[Voucher]:
-    """Record vouchers for an offer, whose `amount_xaf` is what each is sold for."""
+    """Create vouchers for an offer. The offer's `amount_xaf` is what each voucher is sold for."""
     names = ("tier_id", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
     facts = {name: getattr(offer, name) for name in names}
     made = [Voucher.create(digest=one, tier_name=offer.name, note=note, created_at=now(), **facts) for one in digests]
@@ -48,7 +55,10 @@ def add(digests: Sequence[str], offer: Offer, note: str, operator: str) -> list[
 
 
 def page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
-    """Return vouchers, the newest first. `after`: the time and the digest of the last one before."""
+    """Return a page of vouchers, newest first.
+
+    `after` is the creation time and digest of the last voucher on the previous page.
+    """
     query = Voucher.select().where(_IS_OPERATORS).order_by(Voucher.created_at.desc(), Voucher.digest.desc())
     if after:
         same = (Voucher.created_at == after[0]) & (Voucher.digest < after[1])
@@ -61,9 +71,9 @@ def is_any_unused() -> bool:
 
 
 def revoke(voucher_id: str, operator: str) -> None:
-    """End an unused voucher, by the beginning of its digest. Raises: VoucherUnknown, VoucherUsed."""
+    """Revoke an unused voucher, identified by its digest prefix. Raises: VoucherUnknown, VoucherUsed."""
     overcommit.lock_quotas()
-    # Digests are hexadecimal, so "g" sorts after every digest with this beginning.
+    # Digests are hexadecimal, so appending "g" sorts after every digest with this prefix.
     voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), _IS_OPERATORS)
     if voucher is None:
         raise VoucherUnknown
@@ -76,18 +86,19 @@ def revoke(voucher_id: str, operator: str) -> None:
 def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) -> Payment:
     """Redeem a voucher by creating and completing a payment for it, and return that payment.
 
-    If this account has redeemed it before, return the earlier payment. `promise` is the policy that limits the sum of
-    all quotas, and `seller` is the text for the receipt.
-    Raises: VoucherUnknown, VoucherUsed; SoldOut, and then the voucher stays valid.
+    If this account has already redeemed it, return the earlier payment. `promise` is the policy that limits the sum of
+    all quotas, and `seller` is the seller text for the receipt.
+
+    Raises: VoucherUnknown, VoucherUsed, SoldOut (in which case the voucher stays valid).
     """
     overcommit.lock_quotas()
     voucher = _usable(caller, digest)
     if voucher.payment_id:
         return payments.known(voucher.payment_id)
-    # The storage of a gift has been set aside since it was paid.
+    # A gift's storage was already reserved when it was paid for.
     if not voucher.purchase_id:
         payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, promise)
-    # A renewal repeats the quantity, which only the purchase of a gift knows.
+    # A renewal reuses the quantity, which is only stored on a gift's purchase, not on the voucher.
     quantity = payments.known(voucher.purchase_id).quantity if voucher.purchase_id else 1
     names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
     payment_id = Payment.create(
@@ -104,7 +115,7 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
         **{name: getattr(voucher, name) for name in names},
     ).payment_id
     if not crediting.complete(payment_id, caller.account_id):
-        # The account was removed just now.
+        # The account has just been removed.
         raise VoucherUnknown
     Voucher.update(payment_id=payment_id).where(Voucher.digest == digest).execute()
     if voucher.purchase_id:
@@ -113,10 +124,12 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
 
 
 def preview(caller: Caller, digest: str) -> Preview:
-    """Return what redeeming would do.
+    """Preview the effect of redeeming a voucher.
 
-    Only an unused voucher with a duration gives periods. A change of tier converts the time that is left, so the
-    storage may end earlier than now. The result then also has the present end, as a warning.
+    Periods are only returned for an unused, time-limited voucher. Changing tier converts the remaining time, so the
+    storage may expire earlier than it would now. In that case the result also includes the current expiry time, as a
+    warning.
+
     Raises: VoucherUnknown, VoucherUsed.
     """
     voucher = _usable(caller, digest)
@@ -139,7 +152,7 @@ def preview(caller: Caller, digest: str) -> Preview:
 
 
 def _usable(caller: Caller, digest: str) -> Voucher:
-    """Return a voucher that is unused, or that this account has redeemed."""
+    """Return the voucher if it's unused or was redeemed by this account."""
     voucher: Voucher | None = Voucher.get_or_none(Voucher.digest == digest, ~Voucher.is_revoked)
     if voucher is None:
         raise VoucherUnknown
@@ -147,7 +160,7 @@ def _usable(caller: Caller, digest: str) -> Voucher:
         purchase = payments.known(voucher.purchase_id)
         if purchase.state != State.COMPLETED:
             raise VoucherUnknown
-        # A gift can have several codes, so only its purchase knows whether it was used.
+        # A gift can have several codes, so only its purchase records whether it has been redeemed.
         voucher.payment_id = purchase.redemption_id
     earlier = payments.known(voucher.payment_id) if voucher.payment_id else None
     if earlier and (earlier.account_id != caller.account_id or earlier.state != State.COMPLETED):

@@ -1,4 +1,4 @@
-"""Record the webhook's calls for a new payment as events, within a rate limit."""
+"""Record webhook calls for recent payments as events, subject to a rate limit."""
 
 from __future__ import annotations
 
@@ -12,13 +12,14 @@ from cloudgrpc.meta.events import events
 if TYPE_CHECKING:
     from cloudgrpc.core.event_kinds import WebhookCalled
 
-# A buyer knows her payment's ID and can call the webhook with it. These two limits bound the events that she causes.
+# A customer knows their payment's ID and can call the webhook with it. These two limits cap the number of events they
+# can create.
 CALLS_PER_HOUR = 2
 MAX_AGE_US = 3600 * 1_000_000
 
 
 def record(call: WebhookCalled, payment_created_at: int) -> None:
-    """Record a call. Refused calls have their own limit, so that they cannot hide an accepted one."""
+    """Record a webhook call. Rejected calls have their own limit, so they can't hide an accepted one."""
     if now() - payment_created_at > MAX_AGE_US:
         return
     outcome = "refused" if call.is_refused else "accepted"

@@ -1,1 +1,1 @@
-"""Metadata of pictures and videos."""
+"""Photo and video metadata."""

@@ -1,7 +1,8 @@
-"""Take the jobs of versions that wait for previews, and record what became of them.
+"""Claim the preview jobs of file versions and record their results.
 
-Each version whose `Media.state` is "waiting" has a job in the queue. Its lease keeps two gateways from making the same
-previews, and its count of faults ends the attempts at a file that crashes the decoder or the whole machine.
+Every version whose `Media.state` is "waiting" has a job in the queue. The job's lease stops two gateways from
+generating the same previews. Its fault count limits the attempts on a file that crashes the decoder or the whole
+machine.
 """
 
 from __future__ import annotations
@@ -28,13 +29,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.encryption.plain_data import Sealed
 
-# The gateways of one drive may have different decoders, so this many fingerprints are remembered.
+# The number of decoder fingerprints to remember, since the gateways in a cluster may have different decoders.
 KNOWN_DECODERS = 50
 
 
 @dataclass(frozen=True)
 class Claimed:
-    """A version whose previews or small copy this gateway is making."""
+    """A version that this gateway is generating previews or a small video copy for."""
 
     version_id: str
     owner_id: str
@@ -45,14 +46,17 @@ class Claimed:
 
     @property
     def is_wary(self) -> bool:
-        """Whether this is the last attempt after crashes. It avoids full decoding, see `decoder.messages.Request`."""
+        """Whether this is the last attempt after crashes, which skips full decoding.
+
+        See `decoder.messages.Request`.
+        """
         attempt = self.attempt
         return attempt.reason == CRASHED and attempt.kind.is_exhausted(attempt.faults + 1)
 
 
 @dataclass(frozen=True)
 class Facts:
-    """What a decoder has read from a file. `taken` has the dates in the file, the most trusted first."""
+    """The metadata that a decoder read from a file. `taken` lists the file's dates, most trusted first."""
 
     width: int
     height: int
@@ -64,7 +68,7 @@ class Facts:
 
 @dataclass(frozen=True)
 class Picture:
-    """A thumbnail, a preview or a chunk of a video's copy that nodes have confirmed."""
+    """A thumbnail, preview or video copy chunk that the nodes have acknowledged."""
 
     position: int
     length: int
@@ -72,13 +76,13 @@ class Picture:
 
 
 def claim(version_id: str, *, is_urgent: bool = False) -> Claimed | None:
-    """Begin an attempt. Return None if the version does not wait, if its job is not due, or if it is running.
+    """Start an attempt, or return None if the version isn't waiting or its job is running or not due.
 
-    An urgent attempt, for which somebody is waiting, does not wait for the backoff.
+    An urgent attempt (one that a user is waiting for) skips the backoff.
     """
     waiting = _lock_if_waiting(version_id)
     if waiting is None:
-        # A job that was given up stays for the operator's warning.
+        # Keep a job that was given up, because the admin warning depends on it.
         job = queue.state(PREVIEW, version_id)
         if job and job.given_up_at is None:
             queue.remove(PREVIEW, version_id)
@@ -95,18 +99,18 @@ def claim(version_id: str, *, is_urgent: bool = False) -> Claimed | None:
 
 
 def note_crash(claimed: Claimed) -> None:
-    """Record that the decoder crashed or took too long. Somebody may be waiting, so the next attempt is due at once."""
+    """Record a decoder crash or timeout. The retry is due immediately, since a user may be waiting."""
     queue.fail(claimed.attempt, CRASHED, is_fault=True, delay_us=0)
 
 
 def give_up(version_id: str, needs: str = "") -> None:
-    """Record that a version cannot be decoded, or only with a program for the format `needs`."""
+    """Record that a version can't be decoded, or that it requires a decoder for the format `needs`."""
     _stop_waiting(version_id, needs)
     queue.remove(PREVIEW, version_id)
 
 
 def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
-    """Do as `give_up`, and record what was read without a decoder."""
+    """Call `give_up`, and save the metadata that could be read without a decoder."""
     tree.lock([claimed.owner_id])
     give_up(claimed.version_id, needs)
     update_row(Media.version, claimed.version_id, duration_ms=facts.duration_ms, is_motion=facts.is_motion)
@@ -114,7 +118,10 @@ def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
 
 
 def retry() -> int:
-    """Queue the failed previews, copies of videos and side files again. Return the number of previews and copies."""
+    """Requeue failed previews, video copies and sidecar files.
+
+    Return the number of previews and video copies requeued.
+    """
     count = int(Media.update(state="waiting").where(Media.state == "failed").execute())
     media.queue_waiting()
     media.queue_unread_side_files()
@@ -122,8 +129,8 @@ def retry() -> int:
 
 
 def note_decoders(fingerprint: str) -> int:
-    """Do as `retry`, unless a gateway has had these decoders before."""
-    # A fingerprint stands for a gateway's set of decoders. Another set may read the files that have failed so far.
+    """Call `retry`, unless a gateway has already reported this set of decoders."""
+    # A fingerprint identifies a gateway's set of decoders. A new set may be able to read files that failed before.
     known = locked(Cluster.select(Cluster.decoders)).scalar().split()
     if fingerprint in known:
         return 0
@@ -132,12 +139,12 @@ def note_decoders(fingerprint: str) -> int:
 
 
 def unsupported(formats: Sequence[str]) -> list[str]:
-    """Return those of the formats for which versions have been set aside."""
+    """Return the formats in `formats` that have versions marked as unsupported."""
     return [needs for needs in formats if _is_any_unsupported(needs)]
 
 
 def resume(needs: str) -> int:
-    """Queue the versions of a format again, because its program is installed now. Return their number."""
+    """Requeue a format's versions now that its decoder is installed, and return how many there are."""
     is_set_aside = (Media.state == "unsupported") & (Media.needs == needs)
     count = int(Media.update(state="waiting", needs="").where(is_set_aside).execute())
     media.queue_waiting()
@@ -145,20 +152,20 @@ def resume(needs: str) -> int:
 
 
 def plan(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
-    """Record chunks with their lengths before they are sent, so that garbage collection finds them after a crash."""
+    """Record chunks and their lengths before sending them, so garbage collection finds them after a crash."""
     for chunk_id, length in chunks:
         plain_data.plan(chunk_id, length, is_sealed=is_sealed)
 
 
 def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us: int) -> bool:
-    """Make the pictures extents of their version. Return False if it is too late; garbage collection takes them.
+    """Attach a version's thumbnail and preview as extents, replacing any earlier ones, and save `facts`.
 
-    The pictures are the version's thumbnail and preview, and replace earlier ones. `facts` are stored with them. It is
-    too late if the version is deleted or no longer waits, or if a chunk has no copy or was planned more than `grace_us`
-    ago, after which garbage collection may delete it.
+    Return False if it's too late, leaving the chunks to garbage collection. That happens if the version was deleted or
+    is no longer waiting, if a chunk has no copy, or if a chunk was planned more than `grace_us` ago, after which
+    garbage collection may delete it.
     """
     version_id = claimed.version_id
-    # The lock keeps the version from being copied or purged meanwhile.
+    # The lock stops the version from being copied or purged concurrently.
     tree.lock([claimed.owner_id])
     if not confirm(version_id, pictures, grace_us) or _lock_if_waiting(version_id) is None:
         return False
@@ -176,15 +183,16 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
         is_motion=facts.is_motion,
     )
     dating.redate(version_id, facts.taken)
-    # The gateway's thumbnail replaces the one that a client may have sent.
+    # The gateway's thumbnail replaces any thumbnail that a client uploaded.
     plain_data.drop_thumbnail(version_id)
     queue.remove(PREVIEW, version_id)
     return True
 
 
 def confirm(version_id: str, pictures: Sequence[Picture], grace_us: int) -> bool:
-    """Record the copies of new chunks, and return whether the chunks may still become extents of the version."""
-    # This is a list, because the copies of every chunk must be recorded, also after one chunk has proved unusable.
+    """Record the copies of new chunks, and return whether the chunks can still be attached to the version."""
+    # Build a list to avoid short-circuiting: every chunk's copies must be recorded, even if an earlier chunk is
+    # unusable.
     are_usable = [_record_copies(picture, grace_us) for picture in pictures]
     if not all(are_usable):
         return False
@@ -192,7 +200,7 @@ def confirm(version_id: str, pictures: Sequence[Picture], grace_us: int) -> bool
 
 
 def attach(version_id: str, pictures: Sequence[Picture]) -> None:
-    """Make confirmed chunks extents of a version."""
+    """Attach confirmed chunks to a version as extents."""
     for picture in pictures:
         chunk_id = picture.chunk.chunk_id
         insert_row(Extent, version=version_id, position=picture.position, chunk=chunk_id, length=picture.length)
@@ -200,7 +208,7 @@ def attach(version_id: str, pictures: Sequence[Picture]) -> None:
 
 
 def _record_copies(picture: Picture, grace_us: int) -> bool:
-    """Record a new chunk's copies. Return False if it has none, or if garbage collection may have begun to take it."""
+    """Record a new chunk's copies. Return False if it has none or garbage collection may be deleting it."""
     planned_at = _lock_planned(picture.chunk.chunk_id)
     if planned_at is None:
         return False
@@ -209,7 +217,7 @@ def _record_copies(picture: Picture, grace_us: int) -> bool:
 
 
 def _stop_waiting(version_id: str, needs: str = "") -> None:
-    # A version that is being read again keeps the pictures of its earlier reading.
+    # A version that is being reprocessed keeps its existing thumbnail and preview.
     if _has_pictures(version_id):
         _end_waiting(version_id, state="ready", needs="")
     else:

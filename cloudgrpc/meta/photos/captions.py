@@ -1,7 +1,8 @@
-"""Store the captions of photos.
+"""Store photo captions.
 
-A caption belongs to the file, so it outlasts new versions, moves and the trash, and is deleted with the file. Only the
-owner writes it. The members of a share can read it, and their copies have it too. The pages of links never ask for it.
+A caption belongs to the file, so it survives new versions, moves and the trash, and is deleted with the file. Only the
+owner can edit it. Members of a share can view it, and it's included when they copy the file. Link pages never request
+it.
 """
 
 from __future__ import annotations
@@ -26,9 +27,10 @@ _CONTENT = StoredCaption.text, StoredCaption.people, StoredCaption.search_key
 
 
 def store(person: Person, captions: Mapping[str, Caption], *, keeps_existing: bool) -> list[str]:
-    """Store captions by the IDs of their files. Skip the IDs that are no photos of the person, and return those.
+    """Store captions by file ID. Skip and return any IDs that aren't the user's own photos.
 
-    An empty caption keeps its row, so that an import with `keeps_existing` does not bring back what the owner removed.
+    An empty caption still has a row, so that an import with `keeps_existing` doesn't restore a caption that the owner
+    removed.
 
     Raises: AccessKeyReadOnly.
     """
@@ -46,32 +48,32 @@ def store(person: Person, captions: Mapping[str, Caption], *, keeps_existing: bo
 
 
 def of_file(file_id: str) -> Caption:
-    """Return a file's caption, which may be empty. The caller must have checked the access."""
+    """Return a file's caption, which may be empty. The caller must have checked access."""
     text, people = _caption(file_id) or ("", "")
     return Caption(text, tuple(people.splitlines()))
 
 
 def merge(person: Person, from_file_id: str, to_file_id: str) -> None:
-    """Add the caption of one of the person's photos to that of another."""
+    """Merge the caption of one of the user's photos into the caption of another."""
     if _caption(from_file_id):
         store(person, {to_file_id: of_file(to_file_id).joined(of_file(from_file_id))}, keeps_existing=False)
 
 
 @prepared.rows(str)
 def among(ids: Sequence[str]) -> Any:
-    """Return the IDs of those files that have a caption or people's names."""
+    """Return the IDs in `ids` of files that have caption text or people's names."""
     return StoredCaption.select(StoredCaption.entry).where(StoredCaption.entry.in_(ids), StoredCaption.search_key != "")
 
 
 def copied(entry_id: Any, account_id: Any) -> dict[Any, Any]:
-    """Return the values of a row's copy for another file and owner, by column."""
+    """Return the column values for copying a caption row to another file and owner."""
     kept: dict[Any, Any] = {column: column for column in _CONTENT}
     return kept | {StoredCaption.entry: entry_id, StoredCaption.account_id: account_id}
 
 
 @prepared.change
 def pass_on(from_entry_id: str, to_entry_id: str) -> Any:
-    """Give a file the caption of another, unless it has one. The caller must have locked the receiving drive."""
+    """Copy a caption to a file that doesn't have one. The caller must have locked the target drive."""
     values = copied(Entry.entry_id, Entry.account)
     original = StoredCaption.select(*values.values()).join(Entry, JOIN.CROSS)
     original = original.where(StoredCaption.entry == from_entry_id, Entry.entry_id == to_entry_id)

@@ -1,7 +1,8 @@
-"""Keep the date of each picture and video at the best that is known.
+"""Keep each photo and video set to its best known date.
 
-The sources rank in this order: the owner's correction, a side file of Google Takeout, the date in the content, and a
-guess from the name or the time of change. They arrive in any order, so each arrival decides the date again.
+From highest to lowest priority, the sources are: the owner's correction, a Google Takeout sidecar file, the date
+embedded in the file, and a guess from the file name or modification time. They can arrive in any order, so the date is
+recalculated each time one arrives.
 """
 
 from __future__ import annotations
@@ -34,13 +35,13 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.takeout import SideFacts
     from cloudgrpc.meta.files.tree import Person
 
-# These are the values of `Media.dated_by`, by rising rank.
+# The values of `Media.dated_by`, from lowest to highest priority.
 SOURCES = ("", "side", "owner")
 
 
 @dataclass(frozen=True)
 class _Photo:
-    """A version's present date, and what is needed to decide it. `Media` explains the first four fields."""
+    """A version's current date and the data needed to recalculate it. See `Media` for the first four fields."""
 
     taken_at: int
     is_dated: bool
@@ -62,10 +63,10 @@ class _Date:
 
 
 def redate(version_id: str, written: Sequence[str] = (), *, imported_at: int | None = None) -> bool:
-    """Decide a version's date again, and return whether it changed. The caller must have locked the drive.
+    """Recalculate a version's date and return whether it changed. The caller must have locked the drive.
 
-    `written` has the dates in the version's content, if that has just been read. `imported_at` is the UTC date of a
-    side file that is not stored beside the photo. If a side file hides the photo, that counts as a change too.
+    `written` lists the dates embedded in the version's content, if it has just been read. `imported_at` is the UTC date
+    from a sidecar file that isn't stored next to the photo. A sidecar file hiding the photo also counts as a change.
     """
     photo = _photo(version_id)
     if photo is None:
@@ -82,10 +83,10 @@ def redate(version_id: str, written: Sequence[str] = (), *, imported_at: int | N
 
 
 def correct(person: Person, file_id: str, taken_at: int | None, *, keeps_correction: bool = False) -> None:
-    """Set the date of a photo, of its versions and of its Live Photo's video. With None, they are read again.
+    """Override the date of a photo, including all its versions and its Live Photo video.
 
-    The correction outranks all other sources. `taken_at` None removes it, and queues the content to be read again.
-    With `keeps_correction`, an earlier correction stays.
+    The correction takes priority over all other sources. If `taken_at` is None, remove the correction and queue the
+    content to be read again. With `keeps_correction`, an existing correction is left unchanged.
 
     Raises: Missing, ReadOnlyShare, InvalidField.
     """
@@ -97,7 +98,7 @@ def correct(person: Person, file_id: str, taken_at: int | None, *, keeps_correct
         raise InvalidField(field="taken_at", reason=faults.NoPhotoDate())
 
     entry_ids = [file.entry_id]
-    # A member may have been given only the picture, and must not change the video beside it.
+    # A member may only have access to the still image, and must not change the video next to it.
     if file.is_own:
         entry_ids += [video_id for _, video_id in live_photos.motions([file.entry_id])]
     is_chosen = Media.version.in_(Version.select(Version.version_id).where(Version.entry.in_(entry_ids)))
@@ -109,12 +110,13 @@ def correct(person: Person, file_id: str, taken_at: int | None, *, keeps_correct
         media.queue_waiting(is_chosen)
     else:
         Media.update(taken_at=taken_at, is_dated=True, dated_by="owner").where(is_chosen).execute()
-    # Open pages follow the folder's stamp. The file's stays, or sync apps would fetch it again.
+    # The web app watches the folder's change token. Leave the file's token alone, or sync apps would download the file
+    # again.
     stamps.touch(photo.parent_id)
 
 
 def pass_on(from_version_id: str, to_version_id: str) -> None:
-    """Give a photo the date of an equal one, if that date is from a source of a higher rank."""
+    """Copy a photo's date to its duplicate if the date comes from a higher-priority source."""
     source = _photo(from_version_id)
     target = _photo(to_version_id)
     if source and target and SOURCES.index(source.dated_by) > SOURCES.index(target.dated_by):
@@ -125,9 +127,9 @@ def pass_on(from_version_id: str, to_version_id: str) -> None:
 
 
 def note_side_file(version_id: str, owner_id: str, facts: SideFacts) -> None:
-    """Record what a side file says, finish its job, and date the photos that were uploaded before it.
+    """Save a sidecar file's metadata, finish its job, and update the dates of photos uploaded before it.
 
-    A side file is the JSON file that Google Takeout puts beside a photo, under a similar name.
+    A sidecar file is the JSON file with a similar name that Google Takeout puts next to a photo.
     """
     tree.lock([owner_id])
     prepared.update_row(
@@ -159,7 +161,7 @@ def note_stored(file: media.Described, parent_id: str, path: str, *, is_by_owner
 
 
 def _best_date(photo: _Photo, written: Sequence[str], side_utc_at: int | None) -> _Date:
-    """Return the date from the source with the highest rank. `written` has the dates just read from the content."""
+    """Return the date from the highest-priority source. `written` lists the dates just read from the file."""
     corrected_at = _corrected_at(photo.entry_id)
     if corrected_at is not None:
         return _Date(corrected_at, dated_by="owner")
@@ -167,7 +169,8 @@ def _best_date(photo: _Photo, written: Sequence[str], side_utc_at: int | None) -
     zone = media.zone_of(photo.owner_id)
     content_at = _date_in_content(photo, written, zone)
     side_at = _date_in_side_file(photo, side_utc_at, zone)
-    # If the two differ by no more than a time zone, the content wins, because the camera knew the local time.
+    # If the dates differ by no more than a time zone offset, prefer the embedded date, because the camera knew the
+    # local time.
     if side_at is not None and (content_at is None or abs(side_at - content_at) > dates.ZONES_US):
         return _Date(side_at, dated_by="side")
     if content_at is not None:
@@ -176,7 +179,7 @@ def _best_date(photo: _Photo, written: Sequence[str], side_utc_at: int | None) -
 
 
 def _date_in_content(photo: _Photo, written: Sequence[str], zone: tzinfo) -> int | None:
-    """Return the date that has just been read from the content, or else one that an earlier reading has stored."""
+    """Return the date just read from the content, falling back to one saved by an earlier read."""
     read_at = dates.by_content(written, photo.name, photo.stored_at, zone)
     if read_at is None and photo.is_dated and not photo.dated_by:
         return photo.taken_at
@@ -184,7 +187,7 @@ def _date_in_content(photo: _Photo, written: Sequence[str], zone: tzinfo) -> int
 
 
 def _date_in_side_file(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | None:
-    """Return the local time of a side file's date, or else the date from a side file that is no longer there."""
+    """Return a sidecar file's date in local time, falling back to one saved from a sidecar that's now gone."""
     local_at = dates.local(utc_at, photo.stored_at, zone)
     if local_at is None and photo.dated_by == "side":
         return photo.taken_at
@@ -210,7 +213,7 @@ def _photo(version_id: str) -> Any:
 
 @prepared.row(int)
 def _corrected_at(entry_id: str) -> Any:
-    """Return the date that the owner has given to any version of a file, or None."""
+    """Return the date that the owner set on any version of a file, or None."""
     query = Version.select(Media.taken_at).join(Media).where(Version.entry == entry_id, Media.dated_by == "owner")
     return query.order_by(Version.number.desc()).limit(1)
 

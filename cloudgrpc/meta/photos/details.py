@@ -1,4 +1,4 @@
-"""Read what a viewer shows of one photo, and what lists leave out to stay short."""
+"""Read the photo details that the viewer shows but listings omit to stay small."""
 
 from __future__ import annotations
 
@@ -19,15 +19,16 @@ if TYPE_CHECKING:
 @dataclass(frozen=True)
 class PhotoDetails:
     caption: Caption
-    # This holds the video of a Live Photo.
+    # The video, if this is a Live Photo.
     motions: list[File]
 
 
 def of_photo(person: Person, file_id: str) -> PhotoDetails:
-    """Return the details of a file that the person can read. Raises: Missing."""
+    """Return the details of a file that the user can view. Raises: Missing."""
     file = tree.reach(person, file_id)
     motions: list[File] = []
-    # A member who was given only the picture does not reach its folder, and must not learn of the video beside it.
+    # A member who only has access to the still image can't access its folder, and must not find out about the video
+    # next to it.
     with suppress(Missing):
         folder = tree.reach_folder(person, file.parent_id or "")
         video_ids = [video_id for _, video_id in live_photos.motions([file.entry_id])]

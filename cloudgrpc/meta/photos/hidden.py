@@ -19,50 +19,51 @@ from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.provenance import is_placed_by_owner
 
-# These constants are written as in the partial indexes, which SQLite does not match with parameters.
+# These SQL literals must be the same as in the partial indexes. SQLite won't match those indexes against bound
+# parameters.
 _NO_MEDIA = SQL("'.nomedia'")
-# Android, Synology, QNAP and desktop programs keep their thumbnails in folders of these names.
+# The thumbnail folder names used by Android, Synology, QNAP and desktop apps.
 THUMBNAIL_FOLDER_NAMES = (".thumbnails", ".thumbs", "@eaDir", ".@__thumb", "@__thumb")
 _THUMBNAIL_FOLDERS = SQL(repr(THUMBNAIL_FOLDER_NAMES))
-# These begin the sort keys of "Screenshot", "Screen Shot", "Capture d'écran" and "Captures d'écran".
+# The sort key prefixes of "Screenshot", "Screen Shot", "Capture d'écran" and "Captures d'écran".
 _SCREENSHOT_KEYS = SQL("('screenshot', 'screen!sho', 'capture!d*', 'captures!d')")
 
-# The page's import keeps Google's locked photos in a hidden folder of this name.
+# The hidden folder where the web app's import puts Google's locked photos.
 LOCKED_FOLDER = "Locked Folder"
 
 
 def is_shown(owner_id: str) -> Any:
-    """Return the condition that `Entry`, which is in this account's drive, is not hidden in any way."""
+    """Return a condition that is true if an `Entry` in this account's drive isn't hidden in any way."""
     is_hidden_by_default = is_screenshot(Entry) & _hides_screenshots(owner_id)
     return ~fn.COALESCE(Entry.is_hidden, is_hidden_by_default) & ~is_in_hidden_folder(owner_id)
 
 
 def is_in_hidden_folder(owner_id: str) -> Any:
-    """Return the condition that a folder above `Entry` is hidden."""
-    # The concatenation makes an expression of the column, so that the database uses no index for it.
+    """Return a condition that is true if `Entry` is anywhere inside a hidden folder."""
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
     return Entry.parent.concat("").in_(_all_folder_ids(owner_id))
 
 
 def is_in_locked_folder(owner_id: str) -> Any:
-    """Return the condition that a hidden folder above `Entry` is that of the locked photos."""
+    """Return a condition that is true if `Entry` is anywhere inside the hidden folder for locked photos."""
     top = Entry.alias("locked_top")
     marked = top.select(top.entry_id).where(top.account == owner_id, top.kind == "folder", top.is_hidden)
     return Entry.parent.concat("").in_(_with_subfolders(marked.where(top.name == LOCKED_FOLDER)))
 
 
 def keep_hidden(owner_id: str, entry_id: str, former_folder_id: str) -> None:
-    """Mark an entry that could not return to its folder, if that folder is hidden."""
+    """Hide an entry that couldn't be restored to its original folder, if that folder is hidden."""
     was_hidden = Value(former_folder_id).in_(_all_folder_ids(owner_id))
     Entry.update(is_hidden=True).where(Entry.entry_id == entry_id, was_hidden).execute()
 
 
 def is_hidden_itself(owner_id: str, kind: str) -> Any:
-    """Return a condition that finds the files or the folders that are hidden wherever they lie, also deleted ones."""
+    """Return a condition for files or folders that are hidden regardless of their parent, even if deleted."""
     return is_in(Entry.entry_id, _top_ids(owner_id, kind))
 
 
 def is_hidden_file(owner_id: str) -> Any:
-    """Return a condition that finds all files that `is_shown` leaves out, without reading the others."""
+    """Return a condition that matches all files that `is_shown` excludes, without scanning the rest."""
     inner = Entry.alias("hidden_file")
     in_folders = inner.select(inner.entry_id).where(is_in(inner.parent, _all_folder_ids(owner_id)))
     return is_in(Entry.entry_id, _top_ids(owner_id, "file") + in_folders.where(inner.kind == "file"))
@@ -79,7 +80,7 @@ def _top_ids(owner_id: str, kind: str) -> Any:
     marker = Entry.alias("marker")
     parent_ids = marker.select(marker.parent).where(marker.account == owner_id, marker.name_key == _NO_MEDIA)
     parent_ids = parent_ids.where(is_placed_by_owner(marker))
-    # A stray `.nomedia` in the root folder, which has no name, must not empty the whole timeline.
+    # A stray `.nomedia` in the root folder (which has an empty name) must not hide the whole timeline.
     with_marker = top.select(top.entry_id).where(
         is_in(top.entry_id, parent_ids), top.is_hidden.is_null(), top.name != ""
     )
@@ -87,9 +88,9 @@ def _top_ids(owner_id: str, kind: str) -> Any:
 
 
 def is_in(column: Any, query: Any) -> Any:
-    """Return the condition `column IN query` in a form that runs the query once, and looks each value up by index.
+    """Return `column IN query` in a form that runs the query once and looks up each value by index.
 
-    PostgreSQL would make a join of a plain IN, and may then run the query again for each entry of the drive.
+    PostgreSQL would turn a plain IN into a join, and might then rerun the query for every entry in the drive.
     """
     return column == fn.ANY(fn.ARRAY(query)) if is_postgres() else column.in_(query)
 
@@ -107,7 +108,7 @@ def _with_subfolders(folder_ids: Any) -> Any:
 
 
 def is_screenshot(entry: Any) -> Any:
-    """Return the condition that `Entry`, or an alias of it, is named as a screenshot."""
+    """Return a condition that is true if `Entry`, or an alias of it, is named like a screenshot."""
     return fn.SUBSTR(entry.sort_key, SQL("1"), SQL("10")).in_(_SCREENSHOT_KEYS)
 
 

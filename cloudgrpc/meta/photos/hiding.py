@@ -1,4 +1,4 @@
-"""Set and list an owner's marks that hide photos. `hidden` defines their effect."""
+"""Set and list the marks that an owner uses to hide photos. See `hidden` for their effect."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person
 
-# A NAS has a folder of thumbnails in each of its folders, so the list needs an end. The owner's own marks come first.
+# A NAS puts a thumbnail folder in every folder, so the list needs a limit. Folders that the owner hid are listed first.
 MAX_LISTED_FOLDERS = 200
 
 
 @dataclass(frozen=True)
 class HiddenPage:
-    """A page of what is hidden itself, without the contents of hidden folders. Only the first page has folders."""
+    """A page of hidden items, excluding the contents of hidden folders. Only the first page includes folders."""
 
     found: list[Found]
     last: tuple[int, str] | None
@@ -36,10 +36,12 @@ class HiddenPage:
 
 
 def mark(person: Person, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool = False) -> list[str]:
-    """Hide or show the person's own files and folders, with the videos of Live Photos. None removes the mark.
+    """Hide or show the user's own files and folders, along with their Live Photo videos.
 
-    With `keeps_choice`, an entry that was hidden or shown before stays as it is. Return the IDs of the entries that
-    a folder above them hides anyway. Raises: Missing, OwnerOnly, AccessKeyReadOnly, InvalidField.
+    If `is_hidden` is None, remove the mark. With `keeps_choice`, entries that were already explicitly hidden or shown
+    are left unchanged. Return the IDs of the entries that are hidden anyway because they're inside a hidden folder.
+
+    Raises: Missing, OwnerOnly, AccessKeyReadOnly, InvalidField.
     """
     tree.lock([person.account_id])
     for entry_id in entry_ids:
@@ -58,13 +60,13 @@ def mark(person: Person, entry_ids: Sequence[str], *, is_hidden: bool | None, ke
 
 
 def choose_for_screenshots(person: Person, *, is_hidden: bool) -> None:
-    """Hide or show the drive's screenshots, including future ones. A mark on one of them outranks this choice."""
+    """Hide or show all current and future screenshots. A mark on an individual screenshot overrides this."""
     Account.update(hides_screenshots=is_hidden).where(Account.account_id == person.account_id).execute()
     stamps.touch(person.root_id)
 
 
 def page(person: Person, after: tuple[int, str] | None, limit: int) -> HiddenPage:
-    """Return the hidden folders, and up to `limit` hidden photos, the newest first."""
+    """Return the hidden folders and up to `limit` hidden photos, newest first."""
     root = tree.reach_folder(person, "")
     prefer_indexes()
     photos = _live_tops(person, "file").select(Media.taken_at, Entry.entry_id, Entry.parent, Entry.name)
@@ -76,13 +78,13 @@ def page(person: Person, after: tuple[int, str] | None, limit: int) -> HiddenPag
 
 @prepared.rows(str)
 def in_hidden_folders(owner_id: str, ids: Sequence[str]) -> Any:
-    """Return the IDs of those entries that a folder above them hides."""
+    """Return the IDs in `ids` of entries that are inside a hidden folder."""
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), hidden.is_in_hidden_folder(owner_id))
 
 
 @prepared.rows(str)
 def marked_among(ids: Sequence[str]) -> Any:
-    """Return the IDs of those entries that a mark of their own hides."""
+    """Return the IDs in `ids` of entries that are explicitly marked as hidden."""
     return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), Entry.is_hidden)
 
 

@@ -1,4 +1,4 @@
-"""Give stored photos the dates and marks that another service kept for them, without undoing the owner's own."""
+"""Apply dates and marks imported from another service to stored photos, without overriding the owner's changes."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# The copies of a photo are sought among this many versions of its size, because all raw photos may have one size.
+# The maximum number of same-size versions to check for duplicates of a photo. Raw photos may all have the same size.
 MAX_COMPARED = 500
 
 
 @dataclass(frozen=True)
 class ImportedMarks:
-    """What a side file says about a photo. `taken_at` is in UTC."""
+    """A photo's metadata from its sidecar file. `taken_at` is in UTC."""
 
     file_id: str
     taken_at: int | None = None
@@ -32,7 +32,7 @@ class ImportedMarks:
 @dataclass(frozen=True)
 class AppliedMarks:
     missing_ids: list[str]
-    # These are the photos to hide and their copies, except those that the owner has shown again.
+    # The photos to hide and their duplicates, except any that the owner has unhidden.
     hidden_ids: list[str]
 
 
@@ -82,7 +82,7 @@ def _own_file(person: Person, file_id: str) -> Reached | None:
 
 
 def _copy_ids(holders: Holders, file: Reached) -> list[str]:
-    """Return the IDs of the live files that are known to have this file's content."""
+    """Return the IDs of the live files that are known to have the same content as this file."""
     (version,) = holders.by_id([file.version_id or ""]).values()
     digest = holders.digest(version)
     if not digest or not version.size_bytes:

@@ -1,7 +1,8 @@
-"""Pair the two files of a Live Photo: a picture (the still), and a short video that is marked as its motion.
+"""Pair the two files of a Live Photo: a still image, and a short video that is flagged as its motion part.
 
-They belong together if they are in one folder, differ only in their endings, and were taken within a minute. Queries
-find the pairs, and none is stored. So a video whose picture is moved, renamed or deleted is an item of its own again.
+Two files form a pair if they're in the same folder, their names differ only in the file extension, and they were taken
+within a minute of each other. Pairs are found by queries and never stored, so if the still image is moved, renamed or
+deleted, the video becomes a separate item again.
 """
 
 from __future__ import annotations
@@ -20,19 +21,19 @@ if TYPE_CHECKING:
 STILL_ENDINGS = ("HEIC", "heic", "JPG", "jpg", "JPEG", "jpeg")
 MOTION_ENDINGS = ("MOV", "mov", "MP4", "mp4")
 
-# A name alone proves nothing, because all phones count from IMG_0001, and each one starts again after IMG_9999.
+# Matching names aren't enough, because every phone counts from IMG_0001 and wraps around after IMG_9999.
 MAX_DISTANCE_US = 60_000_000
 
-# The other file of a pair.
+# The other file in a pair.
 _Partner = Entry.alias("other")
 _PartnerMedia = Media.alias("other_media")
-# A second picture with the same name, such as a HEIC's copy as JPEG.
+# A second image with the same name, such as a JPEG copy of a HEIC.
 _Rival = Entry.alias("rival")
 _RivalMedia = Media.alias("rival_media")
 
 
 def has_still() -> Any:
-    """Return the condition that `Entry` with its `Media` is the video of a Live Photo whose picture is there."""
+    """Return a condition that is true if `Entry` and its `Media` are a Live Photo video whose still exists."""
     is_its_still = _is_sibling(_Partner, _PartnerMedia, own_endings=MOTION_ENDINGS, its_endings=STILL_ENDINGS)
     stills = _Partner.select(_Partner.entry_id).join(_PartnerMedia, JOIN.CROSS).where(is_its_still)
     return Media.is_motion & fn.EXISTS(stills)
@@ -40,16 +41,16 @@ def has_still() -> Any:
 
 @prepared.rows(tuple[str, str])
 def motions(ids: Sequence[str]) -> Any:
-    """Return the videos of these pictures, as pairs of the picture's ID and the video's ID.
+    """Return (still ID, video ID) pairs for the Live Photos among these images.
 
-    If several pictures fit, the video belongs to the first in the alphabet. That is a HEIC rather than its copy as
-    JPEG, so deleting the copy leaves the video.
+    If several images match a video, it belongs to the first in alphabetical order. This prefers a HEIC over its JPEG
+    copy, so deleting the copy doesn't delete the video.
     """
     is_rival = _is_sibling(_Rival, _RivalMedia, own_endings=STILL_ENDINGS, its_endings=STILL_ENDINGS)
     comes_first = fn.LOWER(_Rival.name) < fn.LOWER(Entry.name)
     better_stills = _Rival.select(_Rival.entry_id).join(_RivalMedia, JOIN.CROSS).where(is_rival, comes_first)
     is_its_video = _is_sibling(_Partner, _PartnerMedia, own_endings=STILL_ENDINGS, its_endings=MOTION_ENDINGS)
-    # SQLite joins the tables of a CROSS JOIN in the order in which they are written.
+    # SQLite joins the tables in a CROSS JOIN in the order they're written.
     return (
         Entry.select(Entry.entry_id, _Partner.entry_id)
         .join(Media, JOIN.CROSS)
@@ -62,14 +63,14 @@ def motions(ids: Sequence[str]) -> Any:
 
 @prepared.rows(str)
 def paired_videos(ids: Sequence[str]) -> Any:
-    """Return the IDs of those files that are the video of a Live Photo whose picture is there."""
+    """Return the IDs in `ids` of Live Photo videos whose still image exists."""
     query = Entry.select(Entry.entry_id).join(Media, JOIN.CROSS)
     return query.where(Entry.entry_id.in_(ids), Media.version == Entry.version_id, has_still())
 
 
 def _is_sibling(other: Any, other_media: Any, *, own_endings: Sequence[str], its_endings: Sequence[str]) -> Any:
-    """Return the condition that another file has the folder, the stem and nearly the date of `Entry` with `Media`."""
-    # RTRIM removes all letters of the endings from the end of the name, and so stops at the dot.
+    """Return a condition for files with the same folder and stem as `Entry`, and nearly its `Media` date."""
+    # RTRIM strips trailing characters that appear in any of the extensions, so it stops at the dot.
     stem_with_dot = fn.RTRIM(Entry.name_key, "".join(own_endings))
     is_in_same_folder = (other.parent == Entry.parent) & other.trashed_at.is_null()
     has_same_stem = other.name_key.in_([stem_with_dot.concat(ending) for ending in its_endings])

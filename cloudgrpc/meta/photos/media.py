@@ -1,4 +1,7 @@
-"""Give each version that is a picture, video or PDF its row in `Media`, and side files theirs. Lock the drive first."""
+"""Create `Media` rows for photo, video and PDF versions, and `SideFile` rows for sidecar files.
+
+Callers must lock the drive first.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ if TYPE_CHECKING:
 
 PAGE = 2_000
 
-# `info` reads these columns.
+# The columns that `info` reads.
 COLUMNS = (
     Media.kind.alias("media_kind"),
     Media.state.alias("media_state"),
@@ -39,7 +42,7 @@ COLUMNS = (
 
 
 class Columns(TypedDict):
-    """`COLUMNS` in a row. All are None if the version is no photo or video."""
+    """A row's values for `COLUMNS`. All are None if the version isn't a photo or video."""
 
     media_kind: str | None
     media_state: str
@@ -51,7 +54,7 @@ class Columns(TypedDict):
 
 
 class Described(Protocol):
-    """An upload, or a version with the name of its file."""
+    """An upload, or a version together with its file name."""
 
     owner_id: str
     name: str
@@ -71,13 +74,13 @@ class _Named:
     link_target: str
     modified_ns: int | None
     created_at: int
-    # This is the file's time of change.
+    # The file's modification time.
     modified_at: int
     has_row: bool
 
 
 def info(row: Columns) -> MediaInfo | None:
-    """Return what `COLUMNS` hold in a row of a query."""
+    """Build a `MediaInfo` from the `COLUMNS` in a query row."""
     if (kind := row["media_kind"]) is None:
         return None
     return MediaInfo(
@@ -86,9 +89,9 @@ def info(row: Columns) -> MediaInfo | None:
 
 
 def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
-    """Add the row of a new version and the job that reads it, if it needs them.
+    """Add a row for a new version and queue the job that reads it, if the version needs them.
 
-    `modified_at` is the time of change of its file, unless that is `stored_at`.
+    `modified_at` is the file's modification time, which defaults to `stored_at`.
     """
     added = _add_row(file, version_id, stored_at, modified_at or stored_at)
     if added:
@@ -99,13 +102,16 @@ def add(file: Described, version_id: str, stored_at: int, modified_at: int | Non
 
 
 def add_side_file(version_id: str, owner_id: str) -> None:
-    """Add the row and the job of a stored version that has turned out to be a side file."""
+    """Add a row and a job for an existing version that has turned out to be a sidecar file."""
     insert_side_file(version_id)
     queue.insert(SIDE_FILE.name, version_id, account_id=owner_id, version_id=version_id, priority=0, moment=now())
 
 
 def queue_waiting(is_chosen: Any = True) -> None:
-    """Give each waiting version a job, also if its last one was given up. `is_chosen` is a condition on `Media`."""
+    """Queue a job for each waiting version, even if its last job was given up.
+
+    `is_chosen` is a condition on `Media` that selects the versions.
+    """
     waiting = Media.select(Media.version).where(Media.state == "waiting", is_chosen)
     queue.forget_given_up(PREVIEW, waiting)
     _jobs_for(is_chosen, now()).execute()
@@ -113,30 +119,33 @@ def queue_waiting(is_chosen: Any = True) -> None:
 
 @prepared.change
 def queue_new(version_ids: Sequence[str], moment: int) -> Any:
-    """Do as `queue_waiting` for new versions, which cannot have a job yet."""
+    """Queue jobs like `queue_waiting`, but for new versions, which can't have a job yet."""
     return _jobs_for(Media.version.in_(version_ids), moment)
 
 
 def review(version_id: str | None) -> None:
-    """Add the row of a version that has got another name or type, if it needs one now. None is a folder's."""
+    """Add a row for a version whose name or type has changed, if it now needs one.
+
+    `version_id` is None for a folder.
+    """
     version = _named_version(version_id) if version_id else None
     if version and not version.has_row:
         add(version, version.version_id, version.created_at, version.modified_at)
 
 
 def zone_of(account_id: str) -> tzinfo:
-    """Return the zone into which the UTC times of an account's photos are moved."""
+    """Return the time zone that the UTC times of an account's photos are converted to."""
     name, offset_s = _zone(account_id) or ("", 0)
     return locales.zone(name, timezone(timedelta(seconds=offset_s)))
 
 
 def year_range(account_id: str) -> tuple[int, int]:
-    """Return the years of a drive's oldest and newest photo, including the trash and older versions."""
+    """Return the years of a drive's oldest and newest photos, including the trash and previous versions."""
     return anniversaries.year_of(_first_taken_at(account_id)), anniversaries.year_of(_last_taken_at(account_id))
 
 
 def copied(version_id: Any, account_id: Any) -> dict[Any, Any]:
-    """Return the values of a row's copy for another version and owner, by column."""
+    """Return the column values for copying a `Media` row to another version and owner."""
     kept = Media.kind, Media.taken_at, Media.is_dated, Media.width, Media.height, Media.duration_ms, Media.state
     changed_at = Version.select(fn.COALESCE(Version.modified_ns / 1000, Version.created_at))
     return {field: field for field in (*kept, Media.needs, Media.is_transposed, Media.dated_by, Media.is_motion)} | {
@@ -147,7 +156,7 @@ def copied(version_id: Any, account_id: Any) -> dict[Any, Any]:
 
 
 def add_missing() -> None:
-    """Add the rows and the jobs of the versions that an earlier release has stored."""
+    """Backfill rows and jobs for versions that were stored by an earlier release."""
     after = ""
     while found := _without_row(after):
         with inserted_together(insert, insert_side_file):
@@ -159,7 +168,7 @@ def add_missing() -> None:
 
 
 def queue_unread_side_files() -> None:
-    """Give each unread side file a job, also if its last one was given up."""
+    """Queue a job for each unread sidecar file, even if its last job was given up."""
     unread = SideFile.select(SideFile.version).join(Version).join(Entry).where(~SideFile.is_read)
     queue.forget_given_up(SIDE_FILE, unread)
     queue.insertion_for_rows(
@@ -174,12 +183,12 @@ def queue_unread_side_files() -> None:
 
 
 def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int) -> tuple[JobKind, int] | None:
-    """Add a version's row in `Media` or `SideFile`, and return the kind and the priority of the job that it needs.
+    """Add a version's `Media` or `SideFile` row, and return the kind and priority of the job it needs.
 
-    Return None for all other versions, which get no row.
+    Return None for versions that don't need a row.
 
-    A side file is the JSON file in which Google Takeout has a photo's date. Until its job has read the content, a
-    photo's date is guessed from its name or its time of change.
+    A sidecar file is the JSON file where Google Takeout stores a photo's date. Until a photo's job has read its
+    content, its date is guessed from its name or modification time.
     """
     kind = kind_of(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
     if not kind:
@@ -194,7 +203,7 @@ def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int)
 
 
 def _priority(taken_at: Any) -> Any:
-    """Return the priority of a version's job, as a number or as SQL. The newest photos get their previews first."""
+    """Return a job's priority, as a number or an SQL expression. The newest photos get previews first."""
     return 0 - taken_at
 
 
@@ -246,7 +255,7 @@ def _zone(account_id: str) -> Any:
     return query.where(Account.account_id == account_id)
 
 
-# These are two queries, because SQLite takes MIN or MAX from the end of an index only if it stands alone.
+# MIN and MAX are separate queries because SQLite only reads them from the end of an index when they're selected alone.
 @prepared.number
 def _first_taken_at(account_id: str) -> Any:
     return Media.select(fn.MIN(Media.taken_at)).where(Media.account_id == account_id)

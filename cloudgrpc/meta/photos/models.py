@@ -1,4 +1,4 @@
-"""Define the tables of pictures, videos and PDFs."""
+"""Define the tables for photos, videos and PDFs."""
 
 from __future__ import annotations
 
@@ -17,14 +17,15 @@ from cloudgrpc.meta.models import Table
 
 
 class Media(Table):
-    """A version that is a picture, video or PDF. It has this row from its commit on, in one of these states:
+    """A version that is a photo, video or PDF. The row is created on commit, and has one of these states:
 
-    - waiting: It has a job in the queue that reads its content. If it was read before, it keeps its pictures meanwhile.
-    - ready: Its thumbnail and its preview are extents of the version, at `core.photos.media.POSITIONS`.
-    - unsupported: It waits for a program that is not installed.
-    - failed: It cannot be decoded or read. It waits again when a decoder changes, or when an operator asks for that.
+    - waiting: A job is queued to read the content. Any existing thumbnail and preview are kept in the meantime.
+    - ready: The thumbnail and preview are stored as extents of the version, at `core.photos.media.POSITIONS`.
+    - unsupported: The version needs a decoder that isn't installed.
+    - failed: The version can't be decoded or read. It's requeued when a decoder changes or an admin requests it.
 
-    Older versions and files in the trash have rows too. A timeline joins `Version`, and `Entry` by its newest version.
+    Previous versions and files in the trash have rows too. Timeline queries join `Version`, and then `Entry` on its
+    latest version.
     """
 
     version_id: str
@@ -33,28 +34,28 @@ class Media(Table):
     account_id = TextField()
     # "picture", "video" or "pdf".
     kind = TextField()
-    # The best date that is known, see `core.photos.dates`.
+    # The best known date. See `core.photos.dates`.
     taken_at = BigIntegerField()
-    # The time of change that lists show. Triggers keep it equal to that of the version.
+    # The modification time shown in listings. Triggers keep it in sync with the version's.
     changed_at = BigIntegerField(default=0)
-    # False while `taken_at` is only a guess from the name or the time of change.
+    # False while `taken_at` is only a guess based on the name or modification time.
     is_dated = BooleanField(default=False)
-    # "owner" if the owner has set the date, "side" if it is from a side file, and "" otherwise.
+    # The date's source: "owner" if the owner set it, "side" if it came from a sidecar file, and "" otherwise.
     dated_by = TextField(default="")
-    # True for the video of a Live Photo.
+    # True for a Live Photo's video.
     is_motion = BooleanField(default=False)
-    # The size in pixels as it is shown, and the length of a video. Each is 0 while it is unknown.
+    # The displayed size in pixels, and a video's duration. Each is 0 if unknown.
     width = IntegerField(default=0)
     height = IntegerField(default=0)
     duration_ms = BigIntegerField(default=0)
-    # True if EXIF's orientation is 5 or 7, for which Android does not swap width and height.
+    # True if the EXIF orientation is 5 or 7, where Android doesn't swap width and height.
     is_transposed = BooleanField(default=False)
     state = TextField(default="waiting")
-    # While the state is "unsupported", this names the format that no installed program reads.
+    # The format that has no installed decoder, if the state is "unsupported".
     needs = TextField(default="")
 
     class Meta:
-        # The migration adds partial indexes for the unsupported rows, and for Live Photos.
+        # The migration adds partial indexes for unsupported rows and Live Photos.
         indexes = (
             (("account_id", "taken_at", "version", "kind"), False),
             (("account_id", "changed_at", "version", "kind"), False),
@@ -62,27 +63,27 @@ class Media(Table):
 
 
 class SideFile(Table):
-    """A version that is named like a side file of Google Takeout. It has a job in the queue until it is read."""
+    """A version that is named like a Google Takeout sidecar file. It has a queued job until it has been read."""
 
     version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
     is_read = BooleanField(default=False)
-    # When its photo was taken, in UTC. Null if the file does not say so.
+    # When the photo was taken, in UTC. Null if the file has no date.
     taken_at = BigIntegerField(null=True)
-    # Its photo was archived, or was in the Locked Folder.
+    # Whether the photo was archived or in the Locked Folder.
     hides_photo = BooleanField(default=False)
 
 
 class StoredCaption(Table):
-    """The caption of a picture or video, and the names of the people in it. Like names, they are not encrypted."""
+    """A photo or video's caption and the names of the people in it. Like file names, these aren't encrypted."""
 
     entry_id: str
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
     # The owner of the file.
     account_id = TextField(index=True)
-    # This is `Caption.key` of the next two columns.
+    # `Caption.key` for the next two columns.
     search_key = TextField()
     text = TextField()
-    # Each line has one name.
+    # One name per line.
     people = TextField()
 
     class Meta:
@@ -90,18 +91,18 @@ class StoredCaption(Table):
 
 
 class Thumbnail(Table):
-    """A small picture that a client has made of a version. A browser makes it again if it is missing."""
+    """A thumbnail of a version, generated by a client. A browser regenerates it if it's missing."""
 
     version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
-    # A JPEG in Base64. It is encrypted with the version's data key, if the version has one.
+    # A Base64-encoded JPEG, encrypted with the version's data key if it has one.
     content = TextField()
 
 
 class HiddenDay(Table):
-    """A day whose photos a person does not want to be reminded of. They stay in the timeline."""
+    """A day whose photos the user doesn't want to be reminded of. They still appear in the timeline."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
-    # The day with its year, such as "2024-03-15". The same day of other years is not hidden.
+    # The full date, such as "2024-03-15". The same day in other years isn't hidden.
     day = TextField()
 
     class Meta:

@@ -1,7 +1,7 @@
-"""List a person's photos from this day in earlier years, and keep which days they do not want to be reminded of.
+"""List a user's photos from this day in previous years, and store the days they don't want to be reminded of.
 
-Each earlier day is one short page of the timeline, so the work depends on the number of years and not of photos. The
-choices belong to the account, and therefore hold on every device.
+Each day is read as one short timeline page, so the cost depends on the number of years rather than the number of
+photos. The preferences are stored on the account, so they apply on every device.
 """
 
 from __future__ import annotations
@@ -23,17 +23,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person
 
-# The row is only a reminder, and each thumbnail costs data. The viewer leads on to the other photos of a day.
+# The row of photos is only a reminder, and each thumbnail uses data. The day's other photos can be reached from the
+# viewer.
 PHOTOS_PER_DAY = 3
 MAX_DAYS = 12
 
-# All hidden days are read for each list, and are sent in one reply.
+# Limited because all hidden days are loaded for every listing and sent in a single response.
 MAX_HIDDEN_DAYS = 1000
 
 
 @dataclass(frozen=True)
 class EarlierDay:
-    """A day whose anniversary is today, with its last photos."""
+    """A day whose anniversary is today, with its latest photos."""
 
     day: date
     photos: list[Found]
@@ -41,7 +42,7 @@ class EarlierDay:
 
 @dataclass(frozen=True)
 class Choices:
-    """Whether a person wants to see earlier days at all, and which ones they have hidden, the latest first."""
+    """Whether a user wants to see "On this day" at all, and the days they've hidden, most recent first."""
 
     is_enabled: bool
     hidden_days: list[date]
@@ -49,7 +50,7 @@ class Choices:
 
 @dataclass(frozen=True)
 class ChoicesChange:
-    """A change of `Choices`. None leaves that part as it is, so that two devices do not undo each other's changes."""
+    """An update to `Choices`. None leaves a field unchanged, so two devices don't undo each other's changes."""
 
     is_enabled: bool | None = None
     day_to_hide: date | None = None
@@ -57,7 +58,7 @@ class ChoicesChange:
 
 
 def earlier_days(person: Person, today: date) -> list[EarlierDay]:
-    """Return the latest days with today's date that have photos in the person's drive, unless they are hidden."""
+    """Return the most recent days with today's date that have photos in the user's drive and aren't hidden."""
     chosen = choices(person.account_id)
     if not chosen.is_enabled:
         return []
@@ -66,13 +67,13 @@ def earlier_days(person: Person, today: date) -> list[EarlierDay]:
     for day in anniversaries.earlier_days(today, first_year, last_year):
         since, before = anniversaries.span_of(day)
 
-        # Most days have no photo, and one look into the index of dates costs far less than an empty page.
+        # Most days have no photos, and one lookup in the date index is much cheaper than fetching an empty page.
         if day in chosen.hidden_days or not _has_media(person.account_id, since, before):
             continue
         of_day = PhotoFilter(since=since, before=before, joins_live_photos=True)
         photos, _ = timeline.page(person, of_day, after=None, limit=PHOTOS_PER_DAY)
 
-        # The index also has PDFs, older versions and the trash, which the timeline leaves out.
+        # The index also covers PDFs, previous versions and the trash, which the timeline excludes.
         if photos:
             found.append(EarlierDay(day, photos))
         if len(found) == MAX_DAYS:
@@ -81,14 +82,14 @@ def earlier_days(person: Person, today: date) -> list[EarlierDay]:
 
 
 def choices(account_id: str) -> Choices:
-    """Return what the account's owner has chosen."""
+    """Return the account's "On this day" preferences."""
     hidden_days = [date.fromisoformat(day) for day in _hidden_days(account_id)]
     return Choices(is_enabled=_is_enabled(account_id), hidden_days=sorted(hidden_days, reverse=True))
 
 
 def choose(account_id: str, change: ChoicesChange) -> Choices:
-    """Apply a change, and return all choices. Repeating it changes nothing more. Raises: TooManyHiddenDays."""
-    # The lock keeps concurrent changes from passing the limit together.
+    """Apply a change idempotently and return the updated preferences. Raises: TooManyHiddenDays."""
+    # The lock stops concurrent changes from exceeding the limit together.
     tree.lock([account_id])
     if change.is_enabled is not None:
         Account.update(shows_on_this_day=change.is_enabled).where(Account.account_id == account_id).execute()
@@ -99,7 +100,7 @@ def choose(account_id: str, change: ChoicesChange) -> Choices:
         HiddenDay.insert(account=account_id, day=change.day_to_hide.isoformat()).on_conflict_ignore().execute()
     chosen = choices(account_id)
 
-    # The error rolls the transaction back, and with it the new row.
+    # Raising rolls back the transaction, including the new row.
     if len(chosen.hidden_days) > MAX_HIDDEN_DAYS:
         raise TooManyHiddenDays(most=MAX_HIDDEN_DAYS)
     return chosen

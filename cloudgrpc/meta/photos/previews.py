@@ -1,4 +1,4 @@
-"""Find the stored thumbnails and previews of versions, and let go of lost ones."""
+"""Look up the stored thumbnails and previews of versions, and discard lost ones."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
-# One round examines this many pictures.
+# The number of thumbnails and previews checked per run.
 PAGE = 1_000
 
 
 class RequestedVersion(NamedTuple):
-    """A version of a file whose picture somebody asks for. `version` is its number, or 0 for the newest."""
+    """A file version whose thumbnail or preview is requested. `version` is its number, or 0 for the latest."""
 
     file_id: str
     version: int
@@ -38,16 +38,16 @@ class RequestedVersion(NamedTuple):
 
 @dataclass(frozen=True)
 class Found:
-    # This is the picture's chunk, or else the thumbnail that a client has sent.
+    # The chunk that stores the image, or else a thumbnail that a client uploaded.
     picture: Piece | bytes | None
     is_waiting: bool
 
 
 def find_each(person: Person, wanted: Sequence[RequestedVersion], size: Size) -> list[tuple[File, Found] | CloudError]:
-    """Find files with their thumbnails or previews, as `size` says, in the order of `wanted`.
+    """Look up files with their thumbnails or previews (depending on `size`), in the order of `wanted`.
 
-    A file in the person's trash is found too, but only with its newest version. An error stands in the place of a file
-    that is not found: Missing, VersionUnknown, KeyDamaged or MasterKeyMissing.
+    Files in the user's trash are found too, but only their latest version. If a lookup fails, an error is returned in
+    place of that file: Missing, VersionUnknown, KeyDamaged or MasterKeyMissing.
     """
     newest = files.in_reached_folders(person, [one.file_id for one in wanted])
     stored = chunk_lists.pieces_at(POSITIONS[size], {file.version_id: file.seal for file in newest.values()})
@@ -66,11 +66,11 @@ def find_each(person: Person, wanted: Sequence[RequestedVersion], size: Size) ->
 
 
 def find(version_id: str, size: Size) -> Found:
-    """Return a version's thumbnail or preview, or else the thumbnail that a client has sent, if one was asked for.
+    """Return a version's thumbnail or preview. Thumbnails fall back to one that a client uploaded.
 
     Raises: KeyDamaged.
     """
-    # The state first: if the pictures are stored in between, they are found.
+    # Read the state first, so that images stored between the two queries are still found.
     _, state = _state(version_id) or ("", "")
     for piece in chunk_lists.pieces(version_id, POSITIONS[size] - 1, 1):
         return Found(piece, is_waiting=False)
@@ -78,21 +78,24 @@ def find(version_id: str, size: Size) -> Found:
 
 
 def lost(after: str) -> tuple[list[str], str]:
-    """Examine the pictures after a chunk ID. Return the versions of those without a good copy, and where to go on."""
+    """Check the next page of stored thumbnails and previews after a chunk ID.
+
+    Return the versions that have an image with no good copy, and the chunk ID to continue from.
+    """
     page = _page(after)
     versions = {version_id for _, version_id, is_kept in page if not is_kept}
     return sorted(versions), page[-1][0] if len(page) == PAGE else ""
 
 
 def discard(version_id: str) -> None:
-    """Let go of a version's pictures, so that they are made again.
+    """Discard a version's generated images so that they're regenerated.
 
-    This deletes the extents of its thumbnail, its preview and a video's small copy, and queues the job for previews.
+    This deletes the extents of its thumbnail, preview and small video copy, and queues the preview job.
     """
     row = _state(version_id)
     if row is None or is_read_only():
         return
-    # The lock keeps a simultaneous copy of the file from referring to the chunks again.
+    # The lock stops a concurrent copy of the file from adding new references to the chunks.
     tree.lock([row[0]])
     purging.release_previews(version_id)
     Media.update(state="waiting").where(Media.version == version_id, Media.state == "ready").execute()
@@ -113,7 +116,7 @@ def _find_file(person: Person, wanted: RequestedVersion) -> File:
 def _page(after: str) -> Any:
     good = Copy.select(Copy.chunk).where(Copy.chunk == Extent.chunk, Copy.state == "good")
     query = Extent.select(Extent.chunk, Extent.version, fn.EXISTS(good))
-    # SQLite uses the partial index only if its condition has no parameter.
+    # SQLite only uses the partial index if the condition has no bound parameters.
     return query.where(SQL("position < 0"), Extent.chunk > after).order_by(Extent.chunk).limit(PAGE)
 
 

@@ -1,7 +1,7 @@
-"""Narrow the query of a timeline to the photos that a search finds.
+"""Filter a timeline query down to the photos that match a search.
 
-Words are found by reading all captions of one drive. That needs no full-text index, which each engine would build and
-tokenise in its own way.
+Word searches scan all the captions in one drive. This avoids a full-text index, which each database engine would build
+and tokenise differently.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ _NOTHING = SQL("1 = 0")
 
 
 def narrowed(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
-    """Add the conditions of a search to a query of `Entry` and `Media`."""
+    """Add a search's conditions to a query on `Entry` and `Media`."""
     if search.words:
-        # With a join, PostgreSQL may read all captions again for each photo.
+        # With a join, PostgreSQL might rescan all captions for each photo.
         owned = StoredCaption.select(StoredCaption.entry).where(StoredCaption.account_id == owner_id)
         photos = photos.where(hidden.is_in(Entry.entry_id, owned.where(_has_words(search.words))))
     if search.kind == "screenshot":
@@ -37,7 +37,7 @@ def narrowed(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
 
 
 def _has_words(words: str) -> Any:
-    # The operator is written out, because peewee's own `like` becomes GLOB on SQLite.
+    # Spell out LIKE, because peewee's `like` becomes GLOB on SQLite.
     conditions = [NodeList([StoredCaption.search_key, SQL("LIKE"), f"%{part}%"]) for part in key_parts(words)]
     return NodeList(conditions or [_NOTHING], glue=" AND ", parens=True)
 

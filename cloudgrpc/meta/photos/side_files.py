@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def among(files: Sequence[File]) -> set[str]:
-    """Return the IDs of those files that are side files."""
+    """Return the IDs of the sidecar files in `files`."""
     return _ids_among({file.file_id: file.name for file in files})
 
 
@@ -35,7 +35,10 @@ def owners_among(files: Sequence[File]) -> set[str]:
 
 
 def count_below(folder_ids: Sequence[str]) -> int:
-    """Count the side files below these folders. This reads all their names, so the caller must bound their number."""
+    """Count the sidecar files in these folders and their subfolders.
+
+    This reads every file name, so the caller must limit the number of files.
+    """
     count = 0
     for batch in tree.batches(folder_ids):
         folders = tree.folders_below(Entry.entry_id.in_(batch))

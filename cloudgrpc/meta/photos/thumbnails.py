@@ -1,4 +1,4 @@
-"""Keep the thumbnails that clients send. They are shown until the gateway has made its own."""
+"""Store thumbnails uploaded by clients. They're shown until the gateway has generated its own."""
 
 from __future__ import annotations
 
@@ -13,12 +13,13 @@ from cloudgrpc.meta.photos.models import Thumbnail
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-# Thumbnails count in no quota, so this factor bounds what an account can put into the database.
+# How many times smaller than its file a thumbnail must be. Thumbnails don't count against any quota, so this limits how
+# much an account can store in the database.
 SMALLER_BY = 4
 
 
 def store(person: Person, file_id: str, version: int, picture: bytes) -> None:
-    """Store the thumbnail of a version, unless it has one.
+    """Store a thumbnail for a version, unless it already has one.
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, InvalidField.
     """

@@ -1,4 +1,4 @@
-"""List the pictures and videos below a folder by the date when they were taken."""
+"""List the photos and videos in a folder and its subfolders by date taken."""
 
 from __future__ import annotations
 
@@ -28,26 +28,25 @@ NO_SEARCH = PhotoSearch()
 
 @dataclass(frozen=True)
 class PhotoFilter:
-    """Which pictures and videos to list. Times are as `Media.taken_at`, and None is no limit."""
+    """Which photos and videos to list. Times use the same format as `Media.taken_at`, and None means no limit."""
 
     folder_id: str = ""
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
-    # The list is ordered by the time of change instead, because the sync apps page by that.
+    # Whether to sort by modification time instead, which is how sync apps paginate.
     is_by_change: bool = False
-    # The list also has the photos that are hidden, except those in the folder of locked photos.
+    # Whether to include hidden photos, except those in the folder for locked photos.
     with_hidden: bool = False
-    # The list has only the files with the MIME type of an image or video that have no `Media` row, ordered by their
-    # time of change.
+    # Whether to list only files that have an image or video MIME type but no `Media` row, sorted by modification time.
     is_undecoded: bool = False
-    # The videos of Live Photos are not listed on their own, but come with their pictures.
+    # Whether to attach Live Photo videos to their still images instead of listing them separately.
     joins_live_photos: bool = False
     search: PhotoSearch = NO_SEARCH
 
     @property
     def uses_date_index(self) -> bool:
-        """Return whether the query begins with an index of dates, and not with the favourites or the captions."""
+        """Whether the query starts from a date index rather than from favourites or captions."""
         return not self.only_favourites and not self.search.words
 
     @property
@@ -62,13 +61,13 @@ class _Folder(NamedTuple):
 
 
 def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
-    """Return each month that has photos, as "2024-03", with their number. The newest comes first. Raises: Missing."""
+    """Return each month that has photos (as "2024-03") with its photo count, newest first. Raises: Missing."""
     folder = tree.reach_folder(person, wanted.folder_id)
-    # PostgreSQL would begin a search for a kind or a date with all entries, instead of the few photos that match.
+    # Otherwise PostgreSQL would start a search by kind or date from all entries, instead of the few matching photos.
     prefer_indexes(for_order=wanted.search != NO_SEARCH and wanted.uses_date_index)
     plain = replace(wanted, joins_live_photos=False)
-    # For a whole drive without a filter, the running totals spare reading every photo. They count the videos of Live
-    # Photos too, which are subtracted if those are not listed on their own.
+    # For a whole drive with no filter, use the running totals to avoid reading every photo. They include Live Photo
+    # videos, so subtract those unless they're listed separately.
     if folder.depth == 0 and plain == PhotoFilter(wanted.folder_id):
         counts = _months_of_drive(folder)
         if wanted.joins_live_photos:
@@ -81,9 +80,11 @@ def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
 def page(
     person: Person, wanted: PhotoFilter, after: tuple[int, str] | None, limit: int
 ) -> tuple[list[Found], tuple[int, str] | None]:
-    """Return up to `limit` photos, the newest first, beginning after `after`. Raises: Missing.
+    """Return up to `limit` photos, newest first, starting after the cursor `after`.
 
-    The second value is the `after` of the next page: the last photo's date and ID. It is None at the end.
+    The second return value is the cursor for the next page (the last photo's date and ID), or None on the last page.
+
+    Raises: Missing.
     """
     folder = tree.reach_folder(person, wanted.folder_id)
     if wanted.is_undecoded:
@@ -98,11 +99,11 @@ def page(
 def _read_page(
     person: Person, folder: Reached, wanted: PhotoFilter, after: tuple[int, str] | None, count: int
 ) -> list[searching.Dated]:
-    # Searches have too many shapes to prepare each.
+    # Search queries come in too many shapes to prepare each one.
     if wanted.search != NO_SEARCH:
         return rows(searching.falling(_dated(person.account_id, folder, wanted), after, count))
-    # The query is prepared once for each shape of filter. A shape keeps only whether each bound is set, and whether the
-    # folder is the root. The real values are passed as parameters.
+    # The query is prepared once per filter shape. The shape only records whether each bound is set and whether the
+    # folder is the root. The actual values are passed as parameters.
     bounds = wanted.since, wanted.before
     since, before = (None if one is None else 1 for one in bounds)
     shape = replace(wanted, folder_id="", since=since, before=before)
@@ -115,7 +116,7 @@ def _dated(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> A
 
 
 def with_motions(person: Person, folder: Reached, found: list[Found]) -> list[Found]:
-    """Return files that lie below a folder, each with its video if it is the picture of a Live Photo."""
+    """Attach each Live Photo's video to its still image, for files under `folder`."""
     ids = [cast("File", one.entry).file_id for one in found]
     pairs = live_photos.motions(ids)
     videos = searching.files_by_id(person, folder, [video_id for _, video_id in pairs])
@@ -127,7 +128,7 @@ def with_motions(person: Person, folder: Reached, found: list[Found]) -> list[Fo
 
 @functools.cache
 def _page_query(shape: PhotoFilter, depth: int, *, is_first: bool) -> prepared.Query[..., list[searching.Dated]]:
-    """Prepare the query for all filters that have the same bounds as `shape`, whatever their values."""
+    """Prepare the query for all filters that set the same bounds as `shape`, whatever their values."""
 
     def build(*values: Any) -> Any:
         account_id, owner_id, folder_id, since, before, moment, entry_id, count = values
@@ -139,7 +140,7 @@ def _page_query(shape: PhotoFilter, depth: int, *, is_first: bool) -> prepared.Q
 
 
 def _months_of_drive(root: Reached) -> Counter[str]:
-    """Subtract the trash, the older versions and the hidden photos from the drive's totals."""
+    """Count photos per month from the drive's totals, minus the trash, previous versions and hidden photos."""
     counts = totals.kept(root.owner_id).counts - totals.of_trash(root.owner_id).counts
     older = _joined(Entry, Version, Media).where(Entry.account == root.owner_id, past.WAS_REPLACED)
     older = older.where(Entry.version_id != Version.version_id)
@@ -158,16 +159,16 @@ def _by_month(photos: Any) -> Counter[str]:
 
 
 def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> Any:
-    """Return a query for the newest versions of the pictures and videos below a folder that match the filter.
+    """Return a query for the latest versions of the photos and videos under a folder that match the filter.
 
-    `account_id` is the person whose favourites count, and need not own the folder.
+    `account_id` is the user whose favourites are used. They don't have to own the folder.
     """
     if wanted.only_favourites:
         favourite_ids = Favourite.select(Favourite.entry).where(Favourite.account == account_id)
         query = _joined(Entry, Version, Media).where(hidden.is_in(Entry.entry_id, favourite_ids))
     else:
-        # Few entries have the wanted words, so those come first. The other order of joins uses an index of dates, so
-        # that a page reads only its own rows.
+        # Few entries match the search words, so a word search starts from entries. The other join order uses a date
+        # index, so a page only reads its own rows.
         query = _joined(Entry, Version, Media) if wanted.search.words else _joined(Media, Version, Entry)
         if wanted.joins_live_photos:
             query = query.where(~live_photos.has_still())
@@ -180,9 +181,9 @@ def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> 
 
 
 def _undecoded(folder: Reached, wanted: PhotoFilter) -> Any:
-    """Return a query for the files below a folder that have an image's or video's MIME type, but no row in `Media`.
+    """Return a query for files under a folder that have an image or video MIME type but no `Media` row.
 
-    No index has these files, so this reads all entries of the drive.
+    No index covers these files, so this scans every entry in the drive.
     """
     moment = fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at)
     query = Entry.select(moment, Entry.entry_id, Entry.parent, Entry.name).where(Entry.account == folder.owner_id)
@@ -200,7 +201,10 @@ def _between(query: Any, moment: Any, wanted: PhotoFilter) -> Any:
 
 
 def _joined(first: Any, *others: Any) -> Any:
-    """Return a query for pictures and videos with their versions and entries. SQLite reads the tables in this order."""
+    """Return a query joining photos and videos to their versions and entries.
+
+    SQLite reads the tables in the order given.
+    """
     query = first.select()
     for table in others:
         query = query.join(table, JOIN.CROSS)
@@ -208,11 +212,11 @@ def _joined(first: Any, *others: Any) -> Any:
 
 
 def _below(folder: Reached | _Folder, query: Any) -> Any:
-    """Confine a query to the entries below a folder."""
+    """Restrict a query to the entries in a folder and its subfolders."""
     if folder.depth == 0:
         return tree.only_live(query, folder.owner_id, folder.entry_id)
 
-    # The concatenation makes an expression of the column, so that the database uses no index for it.
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
     parent = Entry.parent.concat("")
     folders = tree.folders_below(Entry.entry_id == folder.entry_id)
     return query.where(parent.in_(folders.select(folders.c.entry_id))).with_cte(folders)

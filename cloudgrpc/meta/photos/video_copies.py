@@ -1,7 +1,7 @@
-"""Find the small copies of videos, queue the jobs that make them, and store the results.
+"""Look up the small copies of videos, queue the jobs that create them, and store the results.
 
-A video gets a job when somebody plays it, or when its owner makes a link to this one file. An account's copies are a
-cache of limited size: a new copy evicts the oldest ones.
+A job is queued when someone plays a video, or when its owner creates a link to that specific file. An account's copies
+form a size-limited cache in which new copies evict the oldest ones.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.photos.backlog import Picture
 
-# The priorities of the jobs: a video that somebody is watching comes before one that was only linked.
+# Job priorities: a video that someone is watching comes before one that only has a link.
 PLAYED = 0
 LINKED = 1
 
@@ -46,7 +46,7 @@ class ClaimedVideo:
 
 @dataclass(frozen=True)
 class Limits:
-    """The largest and the longest video that gets a copy."""
+    """The maximum size and duration of a video that gets a copy."""
 
     size_bytes: int
     duration_ms: int = bounds.MAX_DURATION_MS
@@ -54,7 +54,7 @@ class Limits:
 
 @dataclass(frozen=True)
 class Status:
-    """The state of a video's copy. `is_worth_asking` says whether `request` would change anything for a player."""
+    """The state of a video's copy. `is_worth_asking` is true if a player calling `request` would have any effect."""
 
     state: bounds.State
     is_worth_asking: bool
@@ -62,7 +62,7 @@ class Status:
 
 @prepared.row(tuple[str, int])
 def stored(version_id: str) -> Any:
-    """Return a tag and the size of a version's copy, or None if it has none."""
+    """Return the tag and size of a version's copy, or None if it has no copy."""
     query = Extent.select(fn.MIN(Extent.chunk), fn.SUM(Extent.length).cast("BIGINT"))
     return query.where(Extent.version == version_id, _IS_COPY).group_by(Extent.version)
 
@@ -70,10 +70,11 @@ def stored(version_id: str) -> Any:
 def status(version_id: str) -> Status:
     """Return whether a video's copy is "ready", "waiting" or "none", and whether a player should request it.
 
-    "none" also covers a job that was given up. Asking again is pointless for a day after that. Asking for a waiting
-    copy helps only if its job does not have a player's priority yet.
+    "none" includes a job that was given up, after which requests have no effect for a day. Requesting a waiting copy
+    only helps if its job doesn't have playback priority yet.
     """
-    # One transaction deletes the job and stores the copy. Reading the job first means that one of them is found.
+    # The job is deleted and the copy is stored in the same transaction. Reading the job first guarantees that we see
+    # one or the other.
     job = queue.state(VIDEO_COPY, version_id)
     if stored(version_id):
         return Status("ready", is_worth_asking=False)
@@ -85,7 +86,7 @@ def status(version_id: str) -> Status:
 
 
 def request(version_id: str, priority: int) -> None:
-    """Queue the copy of a version if it is a video. If its job exists, playing it moves the job forward."""
+    """Queue a copy of a version if it's a video. Playing the video raises an existing job's priority."""
     video = Media.get_or_none(Media.version == version_id, Media.kind == "video")
     if video is None:
         return
@@ -95,7 +96,7 @@ def request(version_id: str, priority: int) -> None:
 
 
 def next_due(after_account_id: str, limits: Limits) -> queue.Due | None:
-    """Return the first due job of the next account in the circle, among those for a worker with these limits."""
+    """Return the first due job within a worker's `limits` for the next account in round-robin order."""
     if not queue.is_any_due(VIDEO_COPY):
         return None
     moment = now()
@@ -104,7 +105,7 @@ def next_due(after_account_id: str, limits: Limits) -> queue.Due | None:
 
 
 def drop_impossible(limits: Limits) -> None:
-    """Delete the jobs of videos that have turned out too long, too large or undecodable."""
+    """Delete the jobs for videos that have turned out to be too long, too large or undecodable."""
     impossible = _due_videos(now()).where(Media.state != "waiting", ~_fits(limits.size_bytes, limits.duration_ms))
     for _, version_id in rows(impossible.limit(None)):
         queue.remove(VIDEO_COPY, version_id)
@@ -116,10 +117,10 @@ def has_impossible(limits: Limits) -> bool:
 
 
 def claim(due: queue.Due) -> ClaimedVideo | None:
-    """Begin an attempt. Return None if another one is running, or if the video gets no copy now.
+    """Start an attempt, or return None if another is running or the video can't get a copy right now.
 
-    This first evicts the account's oldest copies, to make room for the largest copy that this duration can give. If
-    that is not possible, the job is given up for a day.
+    This first evicts the account's oldest copies to make space for the largest possible copy of this duration. If it
+    can't free enough, the job is given up for a day.
     """
     version_id = due.subject
     tree.lock([due.account_id])
@@ -139,12 +140,18 @@ def claim(due: queue.Due) -> ClaimedVideo | None:
 
 
 def decline(version_id: str) -> None:
-    """Record that a video gets no copy, for a reason that needs no operator. After a day, playing it tries again."""
+    """Record that a video won't get a copy, for a reason that doesn't need an admin's attention.
+
+    Playing the video after a day triggers a retry.
+    """
     queue.give_up(VIDEO_COPY, version_id, reason="")
 
 
 def finish(video: Claimed, chunks: Sequence[Picture], grace_us: int) -> bool:
-    """Make the chunks extents of their version. Return False if it is too late; garbage collection takes them."""
+    """Attach the chunks to their version as extents.
+
+    Return False if it's too late, leaving the chunks to garbage collection.
+    """
     tree.lock([video.owner_id])
     if not backlog.confirm(video.version_id, chunks, grace_us) or stored(video.version_id):
         return False
@@ -154,9 +161,9 @@ def finish(video: Claimed, chunks: Sequence[Picture], grace_us: int) -> bool:
 
 
 def _evict_for(owner_id: str, needed_bytes: int) -> bool:
-    """Delete an account's oldest copies until a new one fits. If it cannot fit, delete nothing and return False.
+    """Evict an account's oldest copies until a new one fits. If it can't fit, evict none and return False.
 
-    The copies of the last day stay, which limits how many copies an account can have made in a day.
+    Copies less than a day old are never evicted, which limits how many copies an account can generate per day.
     """
     copies = _copies_oldest_first(owner_id)
     used_bytes = sum(size_bytes for _, size_bytes, _ in copies)
@@ -177,7 +184,7 @@ def _evict_for(owner_id: str, needed_bytes: int) -> bool:
 
 
 def _copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
-    """Return the version, the size in bytes and the time of creation of each copy in an account."""
+    """Return the version ID, size in bytes and creation time of each video copy in an account."""
     made_at = fn.MAX(Chunk.created_at)
     return rows(
         Extent.select(Extent.version, fn.SUM(Extent.length).cast("BIGINT"), made_at)
@@ -195,7 +202,10 @@ def _due_videos(moment: int) -> Any:
 
 
 def _fits(size_bytes: int, duration_ms: int) -> Any:
-    """Return the condition that a video can be decoded and is within the limits. Its duration is 0 until it is read."""
+    """Return a condition that is true if a video is decodable and within the limits.
+
+    A video's duration is 0 until it has been read.
+    """
     is_decodable = Media.state.in_(("waiting", "ready"))
     return is_decodable & (Version.size_bytes <= size_bytes) & Media.duration_ms.between(1, duration_ms)
 

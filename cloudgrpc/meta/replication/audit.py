@@ -1,7 +1,8 @@
-"""Keep the tallies of ranges of IDs and their totals, by counting one range after the other.
+"""Maintain per-range tallies and their totals by recounting one ID range at a time.
 
-A change of a chunk's copies leaves a note, and its range is counted soon. A healthy upload and a deletion leave none:
-they are counted when it is their range's turn. A count only reads, and a second transaction stores its result.
+A change to a chunk's copies adds an audit note, so that its range is recounted soon. Healthy uploads and deletions
+don't add a note, and are counted when their range next comes up. Counting is read-only; a second transaction stores the
+result.
 """
 
 from __future__ import annotations
@@ -27,26 +28,26 @@ from cloudgrpc.meta.replication.tallies import ALL, Counted, Span, cut, within
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# A range is cut to this many chunks, extents or entries when it has more than twice as many.
+# The target number of chunks, extents or entries per range. A range is split when it has more than twice as many.
 RANGE_ROWS = 2500
 
-# This is more than any length or moment.
+# An upper bound that's larger than any length or timestamp.
 ANY = 1 << 62
 
-# The keys are a range and its holders. Each tally comes with the length of its shortest chunk.
+# Maps (range, holders) to (length of the shortest chunk, tally).
 _Tallies = dict[tuple[str, str], tuple[int | None, Tally]]
 
 
 @dataclass(frozen=True)
 class Recount:
-    """A new count of a span, and the rows that it replaces."""
+    """The result of recounting a span, and the rows that it replaces."""
 
     span: Span
-    # Each range is given by its `after_id` and its `counted_at`.
+    # The ranges to replace, as (`after_id`, `counted_at`) pairs.
     ranges: list[tuple[str, int]]
-    # Each note is given by its `note_id` and its `chunk_id`.
+    # The audit notes to delete, as (`note_id`, `chunk_id`) pairs.
     notes: list[tuple[str, str]]
-    # These are the new ranges. A small drive has none.
+    # The new ranges. Empty for a small cluster.
     counted: list[Counted]
     counted_at: int
 
@@ -56,24 +57,24 @@ class Recount:
 
 
 def note(chunk_ids: Iterable[str]) -> None:
-    """Record that the copies of these chunks have changed or are too few."""
+    """Add audit notes for chunks that are under-replicated or whose copies have changed."""
     note_id = new_id()
     for batch in chunked(set(chunk_ids), 256):
         _new_note.insert_all([(chunk_id, note_id) for chunk_id in batch])
 
 
 def noted(after: str) -> Span | None:
-    """Return the first range after this ID that has a note. After the last one comes the first again."""
+    """Return the first range with an audit note after the given ID, wrapping around at the end."""
     chunk_id = _first_noted(after) or _first_noted("")
     return _span(_range_of(chunk_id)) if chunk_id else None
 
 
 def with_loss(after: str) -> Span | None:
-    """Return the first range from this ID on that had lost chunks. After the last one comes the first again.
+    """Return the first range from the given ID onwards that had lost chunks, wrapping around at the end.
 
-    Such a range is counted out of turn, so that the alarm ends soon after the damaged files were deleted.
+    These ranges are recounted out of turn, so that the alert clears soon after the damaged files are deleted.
     """
-    # Ask the total first, because PostgreSQL may read a row of each range to find that none has a loss.
+    # Check the total first. Otherwise PostgreSQL may read a row for every range just to find that none has lost chunks.
     if not any(_lost_chunks()):
         return None
     spans = (span for first in (after, "") for span in tallies.spans_with(NOBODY, ANY, first))
@@ -81,25 +82,25 @@ def with_loss(after: str) -> Span | None:
 
 
 def oldest() -> Span:
-    """Return the range whose turn it is."""
+    """Return the least recently counted range."""
     return _span(_oldest(ANY))
 
 
 def is_settled(idle_since_at: int) -> bool:
-    """Return whether each range was counted since the drive's last change, and within the last day."""
+    """Return whether every range has been counted since the cluster last changed, and within the last day."""
     return _oldest(max(idle_since_at, now() - DAY_US)) is None
 
 
 def overdue() -> Span | None:
-    """Return a range that was last counted before a node left or an operator asked for an immediate repair.
+    """Return a range that hasn't been counted since a node left or an admin requested an immediate repair.
 
-    It may have newer chunks on that node, which no tally shows.
+    The range may have newer chunks on that node that don't appear in any tally yet.
     """
     rows_of_moments = [*_departures(), *_repair_asked_at()]
     present = now()
     causes = []
     for moments in rows_of_moments:
-        # A moment in the future comes from a clock that was ahead, and is ignored.
+        # Ignore timestamps in the future, which come from a clock that was ahead.
         causes += [at for at in moments if at and at <= present]
     if not causes:
         return None
@@ -108,13 +109,14 @@ def overdue() -> Span | None:
 
 
 def recount(span: Span) -> Recount:
-    """Count a range. One that has grown is cut, and one that has shrunk is joined with the next. This only reads.
+    """Recount a range, splitting it if it has grown or merging it with the next if it has shrunk.
 
-    The result lists the stored ranges and notes that were read, so that `store` can detect a competing count and delete
-    only those notes. `cut` returns None if a span has no more than the given number of rows.
+    This is read-only. The result lists the stored ranges and audit notes that were read, so that `store` can detect a
+    concurrent recount and delete only those notes. `cut` returns None if a span has no more than the given number of
+    rows.
     """
     moment = now()
-    # The range is read again, because it may have changed since the caller chose it.
+    # Reload the range, because it may have changed since the caller chose it.
     span = _span(_range_from(span.after))
     following = _range_from(span.last)
     if following and following[0] == span.last and not cut(Span(span.after, following[1]), RANGE_ROWS):
@@ -127,15 +129,16 @@ def recount(span: Span) -> Recount:
             break
         pieces.append(Span(rest.after, last))
         rest = Span(last, span.last)
-    # `ALL` is the whole range of IDs. A drive that small stores no ranges, and is counted whenever somebody asks.
+    # `ALL` covers every ID. A cluster small enough to fit in one range stores no ranges and is counted on demand.
     counted = [tallies.count(piece) for piece in (*pieces, rest) if piece != ALL]
     return Recount(span, _ranges_in(*span), _notes_in(*span), counted, moment)
 
 
 def store(done: Recount, factor: int) -> None:
-    """Replace the ranges of a span and their part of the totals, unless another gateway did so since the count.
+    """Replace a span's ranges and update the totals, unless another gateway has done so since the recount.
 
-    `factor` is the configured number of copies. Holders are the nodes with a good copy of a chunk, as one string.
+    `factor` is the configured replication factor. `holders` is a single string that lists the nodes with a good copy of
+    a chunk.
     """
     _lock_cluster()
     if _ranges_in(*done.span) != done.ranges:
@@ -151,12 +154,13 @@ def store(done: Recount, factor: int) -> None:
     for one in done.counted:
         prepared.insert_row(AuditRange, after_id=one.span.after, last_id=one.span.last, counted_at=done.counted_at)
     _forget(done.notes)
-    # From now on, an upload with fewer copies than this leaves a note. A small drive has no ranges and needs none.
+    # From now on, an upload with fewer copies than this adds an audit note. A small cluster has no ranges, so it needs
+    # no notes.
     _expect(wanted_copies(factor, tallies.staying_nodes()) if done.counted else 0)
 
 
 def _replace_tallies(before: _Tallies, after: _Tallies) -> None:
-    """Write the rows that differ, by range and holders, and add the differences to the totals."""
+    """Write the tally rows that changed, keyed by range and holders, and apply the differences to the totals."""
     changes: defaultdict[str, Tally] = defaultdict(Tally)
     for (after_id, holders), row in before.items() if before != after else ():
         if row != after.get((after_id, holders)):

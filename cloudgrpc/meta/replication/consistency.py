@@ -1,6 +1,6 @@
-"""Check the metadata for contradictions, and read the parts that are compared with the files on nodes.
+"""Check the metadata for inconsistencies, and read the rows that are compared with the files on nodes.
 
-Nothing is changed.
+Everything in this module is read-only.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ PAGE = 1_000
 
 @dataclass(frozen=True)
 class Fault:
-    """A contradiction in the metadata. `subject` is an account, a file or a chunk."""
+    """An inconsistency in the metadata. `subject` is an account, a file or a chunk."""
 
     subject: str
     message: str
@@ -43,7 +43,9 @@ class Fault:
 
 @dataclass(frozen=True)
 class Page:
-    """The result of checking some rows of a table. The next page begins after the ID `last`, which is "" at the end."""
+    """The result of checking one page of a table. The next page starts after the ID `last`, which is "" on the last
+    page.
+    """
 
     last: str
     count: int
@@ -52,11 +54,11 @@ class Page:
 
 @dataclass(frozen=True)
 class Lost:
-    """The number of chunks that files need but that have no good copy, and the affected files."""
+    """The number of referenced chunks that have no good copy, and the files affected."""
 
     chunks: int
     files: int
-    # These are the owners and paths of some of the files.
+    # A sample of the affected files, each as its owner and path.
     some: list[str]
 
 
@@ -95,7 +97,7 @@ def accounts(after: str, limit: int = PAGE) -> Page:
 
 
 def entries(after: str, limit: int = PAGE) -> Page:
-    """Check the version of each file, the size of each folder, and their parents. The result counts files."""
+    """Check each file's version, each folder's size and each entry's parent. Only files are counted."""
     folder = Entry.alias()
     own = Version.alias()
     query = (
@@ -118,12 +120,12 @@ def entries(after: str, limit: int = PAGE) -> Page:
             faults.append((entry_id, f"is in {parent_id}, which isn't a folder in the same account"))
     faults += _wrong_sizes([entry_id for entry_id, kind, *_ in page if kind == "folder"])
     files = sum(kind == "file" for _, kind, *_ in page)
-    # `_of_kept` drops the faults of permanently deleted entries, whose rows are removed in steps.
+    # `_of_kept` ignores faults in permanently deleted entries, because their rows are removed in stages.
     return Page(_last([entry_id for entry_id, *_ in page], limit), files, _of_kept(faults))
 
 
 def versions(after: str, limit: int = PAGE) -> Page:
-    """Check that each version's extents are complete and add up to its size, and that encrypted ones have a key."""
+    """Check that each version's extents are complete and match its size, and that it has a key if encrypted."""
     query = (
         Version.select(
             Version.version_id,
@@ -140,7 +142,8 @@ def versions(after: str, limit: int = PAGE) -> Page:
     )
     page = rows(query.where(Version.version_id > after).order_by(Version.version_id).limit(limit))
     sealed = Case(None, [(Chunk.is_sealed, 1)], 0)
-    # A stored chunk has its extent's length, less what compression saved, plus the tag if it is encrypted.
+    # A stored chunk's length is its extent's length, minus the bytes saved by compression, plus the tag if it's
+    # encrypted.
     is_mismatch = Case(None, [(Extent.length - Chunk.saved_bytes + TAG_BYTES * sealed != Chunk.length, 1)], 0)
     sums = (
         Extent.select(
@@ -154,7 +157,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
         )
         .join(Chunk)
         .where((Extent.version > after) & (Extent.version <= (page[-1][0] if page else after)))
-        # The extents of previews do not count towards the size.
+        # Preview extents don't count towards the size.
         .where(IS_CONTENT)
         .group_by(Extent.version)
     )
@@ -170,14 +173,14 @@ def versions(after: str, limit: int = PAGE) -> Page:
         if sealed_chunks and not wrapped_key:
             message = f"{sealed_chunks} chunks of version {number} are encrypted, but the version has no key"
             faults.append((entry_id, message))
-        # A removed account has no key any more, which is no fault.
+        # A removed account no longer has a key, so that isn't a fault.
         elif is_active and not _opens(owners_key, wrapped_key, digest):
             faults.append((entry_id, f"the key for version {number} can't be decrypted"))
     return Page(_last([version_id for version_id, *_ in page], limit), len(page), _of_kept(faults))
 
 
 def chunks(after: str, limit: int = PAGE) -> Page:
-    """Check that exactly the chunks without an extent are marked as unreferenced."""
+    """Check that a chunk is marked as unreferenced if and only if it has no extent."""
     query = Chunk.select(Chunk.chunk_id, Chunk.unreferenced_at).where(Chunk.chunk_id > after)
     page = rows(query.order_by(Chunk.chunk_id).limit(limit))
     in_page = (Extent.chunk > after) & (Extent.chunk <= (page[-1][0] if page else after))
@@ -192,10 +195,10 @@ def chunks(after: str, limit: int = PAGE) -> Page:
 
 
 def read_range(after: str, end: str, limit: int = PAGE) -> IdRange:
-    """Return the chunks in a range of IDs with their copies, and the chunks of running uploads in that range.
+    """Return the chunks in an ID range with their copies, including chunks from uploads in progress.
 
-    The range begins after `after`, and has at most about `limit` chunks of each kind. If `end` is not "", the range
-    does not go beyond this ID.
+    The range starts after `after` and contains up to about `limit` chunks of each kind. It doesn't extend past the ID
+    `end`, unless `end` is "".
     """
     ends = [end] if end else []
     for column in (Chunk.chunk_id, UploadChunk.chunk_id):
@@ -207,11 +210,11 @@ def read_range(after: str, end: str, limit: int = PAGE) -> IdRange:
 
 
 def read_ids(ids: Sequence[str]) -> IdRange:
-    """Return the same data as `read_range`, but for these chunk IDs. Some of them may not exist."""
+    """Return the same data as `read_range` for the given chunk IDs, some of which may not exist."""
     chunks: dict[str, Known] = {}
     on_the_way: set[str] = set()
     doomed: set[tuple[str, str]] = set()
-    # One statement takes only a limited number of IDs, so the batches are read one by one and merged.
+    # A statement can only take a limited number of IDs, so read them in batches and merge the results.
     for batch in batches(ids):
         part = _read_range(lambda column, batch=batch: column.in_(batch), "")
         chunks.update(part.chunks)
@@ -221,12 +224,12 @@ def read_ids(ids: Sequence[str]) -> IdRange:
 
 
 def wanted(factor: int) -> int:
-    """Return how many copies a chunk should have now."""
+    """Return the current target number of copies per chunk."""
     return wanted_copies(factor, staying_nodes())
 
 
 def files_of(chunk_id: str) -> list[str]:
-    """Return owner and path of the files that need a chunk. Permanently deleted files are left out."""
+    """Return the owner and path of each file that uses a chunk, excluding permanently deleted files."""
     query = (
         Version.select(Version.entry, Version.version_id)
         .join(Extent)
@@ -240,7 +243,7 @@ def files_of(chunk_id: str) -> list[str]:
 
 
 def lost(limit: int) -> Lost:
-    """Count the chunks without a good copy and the files that need them, and return up to `limit` of these files."""
+    """Count the chunks with no good copy and the files that use them, and list up to `limit` of those files."""
     good = Copy.select(SQL("1")).where((Copy.chunk == Chunk.chunk_id) & (Copy.state == "good"))
     is_lost = Chunk.unreferenced_at.is_null() & ~fn.EXISTS(good)
     purged = below(Entry.purged_at.is_null(False))
@@ -254,7 +257,7 @@ def lost(limit: int) -> Lost:
 
 
 def _read_range(is_meant: Callable[..., Any], last: str) -> IdRange:
-    """Read the selected chunks from all tables. `is_meant` returns the condition for a column of chunk IDs."""
+    """Read the selected chunks from all tables. `is_meant` builds the SQL condition for a chunk ID column."""
     chunks = {
         chunk_id: Known(unreferenced_at is None)
         for chunk_id, unreferenced_at in rows(
@@ -271,7 +274,10 @@ def _read_range(is_meant: Callable[..., Any], last: str) -> IdRange:
 
 
 def _wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:
-    """Compare the size of each folder with the sum of its members. If all agree, each equals a full count."""
+    """Find folders whose recorded size differs from the sum of their children's sizes.
+
+    If every folder passes this check, every size also matches a full recount.
+    """
     member = Entry.alias()
     faults = []
     total = fn.COALESCE(fn.SUM(fn.COALESCE(Version.size_bytes, member.total_bytes)), 0)
@@ -293,7 +299,7 @@ def _opens(owners_key: str, wrapped_key: str, digest: str) -> bool:
 
 
 def _used(account_ids: Sequence[str]) -> dict[str, int]:
-    """Recount the bytes of the counted versions for each account, including the trash."""
+    """Recalculate each account's used bytes from the versions that count towards its quota, including the trash."""
     kept = below(Entry.account.in_(account_ids) & Entry.parent.is_null() & Entry.purged_at.is_null())
     query = (
         entries_of(kept, Entry.account, fn.SUM(Version.size_bytes))
@@ -327,7 +333,7 @@ def _reserved(account_ids: Sequence[str]) -> dict[str, int]:
 
 
 def _detached(account_ids: Sequence[str]) -> dict[str, str]:
-    """Describe for each account the entries that are in no valid place: neither live, nor in the trash, nor deleted."""
+    """Return a message for each account with entries that aren't live, in the trash or permanently deleted."""
     mine = Entry.account.in_(account_ids)
     is_top = Entry.parent.is_null() & (
         Entry.trashed_at.is_null(False)
@@ -348,7 +354,10 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
 
 
 def _of_kept(faults: Sequence[tuple[str, str]]) -> list[Fault]:
-    """Convert entry IDs with messages. Skip permanently deleted entries, which the sweep takes apart in steps."""
+    """Convert (entry ID, message) pairs to faults.
+
+    Permanently deleted entries are skipped, because the sweep removes their rows in stages.
+    """
     purged = below(Entry.purged_at.is_null(False))
     gone = set[str]()
     for ids in batches([entry_id for entry_id, _ in faults]):
@@ -357,7 +366,6 @@ def _of_kept(faults: Sequence[tuple[str, str]]) -> list[Fault]:
 
 
 def _owner_and_path(entry_id: str) -> str:
-    """Return an entry's owner and path."""
     entry = Entry.get_by_id(entry_id)
     email = Account.get_by_id(entry.account_id).email
     return f"{email}: {visible_path(entry_id)}"

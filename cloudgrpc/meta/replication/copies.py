@@ -1,4 +1,4 @@
-"""Record the copies of chunks on nodes, and find chunks with too few copies. `orphans` decides what may be deleted."""
+"""Record the copies of chunks on nodes, and find under-replicated chunks. `orphans` decides what can be deleted."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.spread import Group, Lack, Member, Survey
     from cloudgrpc.meta.replication.spread import Held
 
-# This must be written exactly as in the partial index of bad copies. Otherwise SQLite does not use it.
+# This must match the condition of the partial index on bad copies exactly, or SQLite won't use the index.
 IS_BAD = Copy.state == SQL("'bad'")
 
 
 @dataclass(frozen=True)
 class Doubt:
-    """A bad copy that may still be readable. It is on an online node, and no online node has a good copy."""
+    """A bad copy that's worth rechecking: its node is online, and no online node has a good copy."""
 
     chunk_id: str
     checksum: str
@@ -43,7 +43,7 @@ class Doubt:
 
 
 def holders(chunk_ids: Sequence[str]) -> dict[str, list[Holder]]:
-    """Return the nodes with copies of each chunk, good copies first. Copies that will be deleted are left out."""
+    """Return the nodes that store each chunk, good copies first. Copies marked for deletion are excluded."""
     query = (
         Copy.select(Copy.chunk, Copy.node, Copy.state)
         .where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state != "doomed"))
@@ -58,7 +58,8 @@ def holders(chunk_ids: Sequence[str]) -> dict[str, list[Holder]]:
 def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
     """Record that a copy is missing or damaged. Return False if that was already known.
 
-    A chunk of a running upload has no copy rows yet, only receipts. The node's receipt is then deleted.
+    A chunk whose upload is still in progress has no copy rows yet, only acknowledgements. In that case, the node's
+    acknowledgement is deleted.
     """
     changed = (
         Copy.update(state="bad")
@@ -76,8 +77,9 @@ def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
 def add_good(chunk_id: str, node_id: str) -> bool:
     """Record that a node now has a verified copy.
 
-    Return False and record nothing if the copy will be deleted, the chunk is no longer needed, or the node was removed.
-    A doomed copy or stray is refused, because the node's order to delete that file may already be on its way.
+    Return False without recording anything if the copy is marked for deletion, the chunk is no longer needed, or the
+    node has been removed. A copy or stray that's marked for deletion is rejected because the request to delete that
+    file may already be on its way to the node.
     """
     chunk = locked(Chunk.select().where((Chunk.chunk_id == chunk_id) & Chunk.unreferenced_at.is_null())).first()
     doomed_stray = Stray.get_or_none(
@@ -98,7 +100,7 @@ def add_good(chunk_id: str, node_id: str) -> bool:
 
 
 def report_made(orders: Sequence[CopyOrder]) -> None:
-    """Record one event for each node that got copies in a batch."""
+    """Record one event for each node that received copies in a batch."""
     for node_id in sorted({order.target for order in orders}):
         its = [order for order in orders if order.target == node_id]
         kind = kinds.CopiesMade if its[1:] else kinds.CopyMade
@@ -107,13 +109,13 @@ def report_made(orders: Sequence[CopyOrder]) -> None:
 
 
 def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) -> list[Shortage]:
-    """Return needed chunks with too few good copies, or with copies in fewer zones than possible.
+    """Return referenced chunks that have too few good copies, or whose copies could span more zones.
 
-    Urgent ones come first, then those with the fewest copies. Each has a copy on an online node, and another node that
-    can store a new copy. Chunks that cannot be repaired now, and those in `waiting`, are left out. Otherwise they would
-    fill the list and block the others.
+    Urgent chunks come first, then those with the fewest copies. Every chunk returned has a copy on an online node, and
+    there's another node that can store a new copy. Chunks that can't be repaired right now and chunks in `waiting` are
+    excluded, as they would otherwise fill the list and block the rest.
 
-    A copy counts if its node is not draining, and is online or has been offline only briefly.
+    A copy counts if its node isn't draining and is either online or only briefly offline.
     """
     lacks = {group: lacking(group.holders, survey.members, survey.wanted) for group in survey.groups}
     found = {group.holders: lack for group, lack in lacks.items() if lack}
@@ -121,8 +123,8 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
     for group, lack in lacks.items():
         if lack:
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
-    # A group is all chunks with the same holders. Each rank is searched only for chunks that fit on some node:
-    # `-rank[2]` is the largest free space of a node that could take a copy.
+    # A group is all the chunks with the same holders. For each rank, only search for chunks that fit on some node:
+    # `-rank[2]` is the largest amount of free space on a node that could accept a copy.
     chosen = spread.find([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
     barred = _barred([one.chunk_id for one in chosen]) if chosen else {}
     return [
@@ -133,10 +135,10 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
 
 
 def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: frozenset[str]) -> Shortage:
-    """Combine a chunk with what its group lacks, as the input for the planning of repair.
+    """Combine a chunk with its group's shortfall to build the input for repair planning.
 
-    `barred` are the nodes that must still delete their copy of it, and so cannot get a new one. `spread` counts the
-    missing copies that are needed only to reach more zones.
+    `barred` is the nodes that can't receive a new copy because they still have to delete their old one. `spread` is the
+    number of missing copies that are only needed to cover more zones.
     """
     return Shortage(
         chunk_id=chunk.chunk_id,
@@ -152,9 +154,10 @@ def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: fr
 
 
 def next_bad(after: str, limit: int) -> Span | None:
-    """Return the span of the next `limit` bad copies, or None if there is no bad copy at all.
+    """Return the span that covers the next `limit` bad copies, or None if there are no bad copies.
 
-    A replaced disk leaves millions of them, so each round examines only some. After the last come the first again.
+    Replacing a disk leaves millions of bad copies, so each run only examines some of them. The search wraps around at
+    the end.
     """
     if ids := _bad_after(after, limit):
         return Span(after, ids[-1] if len(ids) == limit else END)
@@ -162,9 +165,9 @@ def next_bad(after: str, limit: int) -> Span | None:
 
 
 def doubts(limit: int, span: Span = ALL) -> list[Doubt]:
-    """Return bad copies that are worth another try, because no online node has a good copy of the chunk.
+    """Return bad copies that are worth rechecking because no online node has a good copy of the chunk.
 
-    The order is random, so that copies which stay bad do not keep others out of the list.
+    The order is random, so that copies that stay bad don't crowd out the rest.
     """
     other = Copy.alias()
     its_node = Node.alias()
@@ -186,15 +189,15 @@ def doubts(limit: int, span: Span = ALL) -> list[Doubt]:
 
 
 def needless_bad(factor: int, limit: int, span: Span = ALL) -> list[tuple[str, str]]:
-    """Return the chunk and node of bad copies whose chunks have enough good copies again."""
+    """Return (chunk ID, node ID) pairs for bad copies whose chunks have enough good copies again."""
     bad = Copy.select(Copy.chunk, Copy.node).where(_is_bad_in(span))
     return rows(bad.where(_has_enough(factor)).limit(limit))
 
 
 def drop_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
-    """Delete the rows of these bad copies if their chunks still have enough good copies.
+    """Delete the rows for these bad copies, provided that their chunks still have enough good copies.
 
-    If a node still has such a file, its next inventory records it as a stray.
+    If a node still has the file, its next inventory records it as a stray.
     """
     has_enough = _has_enough(factor)
     for chunk_id, node_id in pairs:
@@ -207,14 +210,14 @@ def _is_bad_in(span: Span) -> Any:
 
 
 def _has_enough(factor: int) -> Any:
-    """Return the SQL condition that the chunk of a copy has as many good copies as wanted."""
+    """Build the SQL condition that a copy's chunk has at least the target number of good copies."""
     good = Copy.alias()
     count = good.select(fn.COUNT(good.node)).where((good.chunk == Copy.chunk) & (good.state == "good"))
     return count >= wanted_copies(factor, staying_nodes())
 
 
 def _barred(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
-    """Return for each chunk the nodes that must still delete their copy of it."""
+    """Map each chunk to the nodes that still have to delete their copy of it."""
     doomed = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "doomed"))
     strays = Stray.select(Stray.chunk_id, Stray.node).where(
         Stray.chunk_id.in_(list(chunk_ids)) & Stray.doomed_at.is_null(False)

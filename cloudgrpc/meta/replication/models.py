@@ -1,4 +1,4 @@
-"""Define the tables of chunks, their copies and the chunk audit."""
+"""Database tables for chunks, their copies and the chunk audit."""
 
 from __future__ import annotations
 
@@ -20,28 +20,29 @@ class Chunk(Table):
     """A stored piece of a file. It is kept while an extent refers to it, and for the grace period afterwards."""
 
     chunk_id = TextField(primary_key=True)
-    # This counts the stored bytes, including the tag of an encrypted chunk.
+    # The stored size in bytes, including the tag if the chunk is encrypted.
     length = IntegerField()
-    # This is the XXH3-128 of the stored bytes, in hexadecimal. It is "" for a chunk of an abandoned upload, which may
-    # never have sent the chunk.
+    # The XXH3-128 hash of the stored bytes, in hexadecimal. It's "" for a chunk from an aborted upload, which may never
+    # have sent the chunk.
     checksum = TextField()
     created_at = BigIntegerField()
-    # No extent has referred to the chunk since this moment. It is null while one does.
+    # The time since which no extent has referred to the chunk. Null while the chunk is referenced.
     unreferenced_at = BigIntegerField(null=True, index=True)
-    # A sealed chunk is encrypted with the data key of its versions.
+    # Whether the chunk is encrypted with the data key of its versions.
     is_sealed = BooleanField(default=False)
-    # Compression has saved this much. Only an encrypted chunk of a file up to 8 MiB is compressed.
+    # The bytes saved by compression. Only encrypted chunks of files up to 8 MiB are compressed.
     saved_bytes = IntegerField(default=0)
-    # An unreferenced chunk counts against the account that used it last. This is null for any other chunk.
+    # The account that an unreferenced chunk counts against, which is the one that last used it. Null for all other
+    # chunks.
     account_id = TextField(null=True)
 
 
 class Copy(Table):
     """A copy of one chunk on one node. It has one of three states:
 
-    - good: It counts as a copy and can be read.
-    - bad: It is missing or damaged. Repair replaces it.
-    - doomed: The node must delete it, so it no longer counts and is not read.
+    - good: The copy is readable and counts as a replica.
+    - bad: The copy is missing or damaged, and repair will replace it.
+    - doomed: The copy is marked for deletion, so it no longer counts and is never read.
     """
 
     chunk = ForeignKeyField(Chunk, on_delete="RESTRICT")
@@ -53,22 +54,23 @@ class Copy(Table):
         primary_key = CompositeKey("chunk", "node")
         indexes = (
             (("node", "chunk"), False),
-            # The migration makes this a partial index, which leaves out the good copies.
+            # The migration creates this as a partial index that excludes good copies.
             (("state", "node"), False),
         )
 
 
 class Stray(Table):
-    """A file on a node that is not recorded as a copy. Its grace period before deletion starts at first_seen_at.
+    """A file on a node that isn't recorded as a copy. Its grace period before deletion starts at `first_seen_at`.
 
-    An inventory found it, or an upload may have left it.
+    A stray is recorded when an inventory finds the file, or when an upload may have left it behind.
     """
 
     node = ForeignKeyField(Node, on_delete="CASCADE")
-    # This is no foreign key, because usually no such chunk exists.
+    # Not a foreign key, because the chunk usually doesn't exist.
     chunk_id = TextField(index=True)
     first_seen_at = BigIntegerField()
-    # This is set after the grace period and a second check. The node must then delete the file.
+    # When the stray was marked for deletion, which happens after the grace period and a second check. The node must
+    # then delete the file.
     doomed_at = BigIntegerField(null=True)
 
     class Meta:
@@ -76,16 +78,16 @@ class Stray(Table):
 
 
 class AuditRange(Table):
-    """A range of the IDs of chunks and entries. The ranges have no gaps and cover all IDs."""
+    """A range of chunk and entry IDs. Together, the ranges cover all IDs with no gaps."""
 
-    # This is the `last_id` of the range before, or "" for the first range.
+    # The previous range's `last_id`, or "" for the first range.
     after_id = TextField(primary_key=True)
     last_id = TextField()
     counted_at = BigIntegerField(index=True)
 
 
 class TallyColumns(Table):
-    """The columns of `core.replication.tally.Tally`, which explains them."""
+    """Columns for the fields of `core.replication.tally.Tally`. See that class for their meaning."""
 
     chunks = BigIntegerField()
     size_bytes = BigIntegerField()
@@ -99,32 +101,32 @@ class TallyColumns(Table):
 
 
 class RangeTally(TallyColumns):
-    """The sums of a range's chunks whose good copies are on the same nodes."""
+    """Totals for the chunks in a range whose good copies are on the same set of nodes."""
 
     after_id = TextField()
-    # The IDs of these nodes are sorted, and separated by commas.
+    # The IDs of those nodes, sorted and comma-separated.
     holders = TextField()
-    # This is the length of the shortest chunk that a file needs, or null if no file needs any of them. Repair uses it
-    # to skip ranges whose chunks fit on no node.
+    # The length of the shortest referenced chunk, or null if none of the chunks is referenced. Repair uses it to skip
+    # ranges whose chunks don't fit on any node.
     shortest_bytes = BigIntegerField(null=True)
 
     class Meta:
         primary_key = CompositeKey("after_id", "holders")
-        # The migration makes this a partial index, which leaves out the rows without needed chunks.
+        # The migration creates this as a partial index that excludes rows with no referenced chunks.
         indexes = ((("holders", "after_id"), False),)
 
 
 class TotalTally(TallyColumns):
-    """The sums of all rows of RangeTally with these holders. Both tables change in one transaction."""
+    """The sum of all `RangeTally` rows with the same holders. Both tables are updated in the same transaction."""
 
     holders = TextField(primary_key=True)
 
 
 class AuditNote(Table):
-    """A note that a chunk's copies have changed or are too few, so that its range is counted soon."""
+    """A marker that a chunk is under-replicated or its copies have changed, so that its range is recounted soon."""
 
     chunk_id = TextField()
-    # A count deletes only the notes that it has seen. This ID lets a later note about the same chunk survive that.
+    # A recount only deletes the notes that it read. This ID keeps it from deleting a later note for the same chunk.
     note_id = TextField()
 
     class Meta:

@@ -1,11 +1,12 @@
-"""Decide which chunks nodes may delete, and when. Mistakes here lose data.
+"""Decide which chunks nodes can delete, and when. A mistake here loses data.
 
-An orphan is a chunk without an extent. Its grace period starts at `unreferenced_at`. A stray is a file on a node that
-has no row as a copy. Its grace period starts when an inventory first recorded it.
+An orphan is a chunk with no extent. Its grace period starts at `unreferenced_at`. A stray is a file on a node that has
+no copy row. Its grace period starts when an inventory first records it.
 
-After the grace period, one transaction checks again that nothing needs the copy, and marks it as doomed. From then on,
-repair and uploads do not use this copy. Then the node gets the order to delete it. The rows are deleted when the node
-has confirmed that. After a restore from a backup, nothing is deleted until an operator has reconciled the database.
+After the grace period, a single transaction rechecks that nothing needs the copy and marks it for deletion (the
+"doomed" state). From then on, repair and uploads don't use that copy. The node is then told to delete it, and the rows
+are deleted once the node confirms. After a restore from backup, nothing is deleted until an admin has reconciled the
+database.
 """
 
 from __future__ import annotations
@@ -36,34 +37,34 @@ from cloudgrpc.meta.transfers.models import UploadChunk
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-# One statement takes this many IDs.
+# The maximum number of IDs per statement.
 BATCH = 400
 
-# If a page lacks more copies than this, they share one event.
+# If more copies than this are missing from a page, they're reported in a single event.
 NAMED = 10
 
 
 @dataclass(frozen=True)
 class Findings:
-    """The result of comparing a page of a node's inventory, the list of its files, with the database."""
+    """The result of comparing one page of a node's inventory (its list of files) with the database."""
 
-    # This many files are in no table. Many of them suggest that this is the wrong database.
+    # The number of files that aren't in any table. A high number suggests that this is the wrong database.
     unknown: int
-    # This many copies are recorded as good, but their files are missing.
+    # The number of copies that are recorded as good but whose files are missing.
     missing: int
 
 
 @dataclass(frozen=True)
 class Differences:
-    """How a page of a node's inventory differs from the database, by chunk IDs."""
+    """The chunk IDs that differ between one page of a node's inventory and the database."""
 
-    # These good copies have no file.
+    # Good copies whose files are missing.
     missing: list[str]
     strays_gone: set[str]
     new_strays: set[str]
-    # These files have no row as a copy, but their chunks are needed and have too few copies.
+    # Files that have no copy row, but whose chunks are referenced and under-replicated.
     rescued: set[str]
-    # This means the same as in `Findings`.
+    # See `Findings`.
     unknown: int
 
     @property
@@ -73,10 +74,10 @@ class Differences:
 
 @dataclass(frozen=True)
 class DueStray:
-    """A stray whose grace period is over.
+    """A stray whose grace period has expired.
 
-    `keepers` are the nodes with good copies of the same chunk, which must be verified first. There are none if no file
-    needs the chunk.
+    `keepers` lists the nodes with good copies of the same chunk, which must be verified before the stray is deleted.
+    It's empty if no file needs the chunk.
     """
 
     chunk_id: str
@@ -85,7 +86,7 @@ class DueStray:
 
 
 def doom_orphans(grace_us: int, limit: int) -> int:
-    """Mark all copies of orphans as doomed if their grace period is over. Return the number of copies."""
+    """Mark all copies of orphans past their grace period for deletion. Return the number of copies marked."""
     if is_read_only() or not _is_any_older(grace_us):
         return 0
     due = [
@@ -97,7 +98,7 @@ def doom_orphans(grace_us: int, limit: int) -> int:
             .limit(limit)
         )
     ]
-    # The extents are checked too, so that a wrong `unreferenced_at` cannot delete a chunk that a file needs.
+    # Check the extents too, so that an incorrect `unreferenced_at` can't cause a chunk that a file needs to be deleted.
     named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(due)))}
     doomed = [chunk_id for chunk_id in due if chunk_id not in named]
     return int(Copy.update(state="doomed").where(Copy.chunk.in_(doomed) & (Copy.state != "doomed")).execute())
@@ -106,7 +107,7 @@ def doom_orphans(grace_us: int, limit: int) -> int:
 def doomed_on(node_id: str, limit: int) -> list[str]:
     """Return the chunk IDs of the copies and strays that a node must delete.
 
-    There are none while garbage collection is stopped on this node.
+    The list is empty while garbage collection is stopped on the node.
     """
     if not _is_collecting(node_id) or is_read_only():
         return []
@@ -114,7 +115,7 @@ def doomed_on(node_id: str, limit: int) -> list[str]:
 
 
 def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
-    """Delete the rows of copies and strays that the node has confirmed as deleted."""
+    """Delete the rows for copies and strays that the node has confirmed it deleted."""
     for start in range(0, len(chunk_ids), BATCH):
         batch = list(chunk_ids[start : start + BATCH])
         Copy.delete().where((Copy.node == node_id) & Copy.chunk.in_(batch) & (Copy.state == "doomed")).execute()
@@ -126,18 +127,18 @@ def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
 
 
 def forget_bare_chunks(grace_us: int, limit: int) -> int:
-    """Delete the rows of unreferenced chunks that have no copies. Return how many.
+    """Delete the rows for unreferenced chunks that have no copies. Return the number deleted.
 
-    A crashed upload may have sent copies that were never recorded. The next inventory of the node finds these files,
-    and the chunk's row shows that they are not unknown. So the row is kept until every node has had an inventory at
-    least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways were offline for
-    a long time.
+    A crashed upload may have sent copies that were never recorded. When the node's next inventory finds those files,
+    the chunk's row stops them from being counted as unknown. The row is therefore kept until every node has had an
+    inventory at least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways
+    have been offline for a long time.
     """
     return forget_bare(True, 2 * grace_us, limit) if _is_any_older(2 * grace_us) else 0
 
 
 def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
-    """Do as `forget_bare_chunks` for the chunks that meet a condition, with `age_us` instead of two grace periods."""
+    """Like `forget_bare_chunks`, but for chunks that match a condition, with `age_us` instead of two grace periods."""
     if is_read_only():
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
@@ -154,7 +155,10 @@ def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
 
 
 def forgotten(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
-    """Return those of up to BATCH chunks that are unknown, or orphans past their grace period. This only reads."""
+    """Return the given chunks (up to `BATCH`) that are unknown or are orphans past their grace period.
+
+    This is read-only.
+    """
     is_kept = Chunk.unreferenced_at.is_null() | (Chunk.unreferenced_at > now() - grace_us)
     kept = Chunk.select(Chunk.chunk_id).where(Chunk.chunk_id.in_(list(chunk_ids)), is_kept)
     uploading = UploadChunk.select(UploadChunk.chunk_id).where(UploadChunk.chunk_id.in_(list(chunk_ids)))
@@ -162,22 +166,26 @@ def forgotten(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
 
 
 def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
-    """Return `listed_at` for the next page of an inventory, and the ID at which it must end, or "" for any.
+    """Return `listed_at` for the next inventory page, and the ID that it must end at ("" for no limit).
 
-    Without that limit, the single page of an emptied node would change all its copies in one transaction.
+    Without the limit, an emptied node would return a single page, and all its copies would be updated in one
+    transaction.
     """
     last = _copy_at(node_id, after, skipped=max_copies - 1)
     return now(), last or ""
 
 
 def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Differences:
-    """Compare a page of a node's inventory with the database, in both directions. This only reads.
+    """Compare one page of a node's inventory with the database, in both directions. This is read-only.
 
-    The page covers all IDs after the first one in `span`, up to the second one, or to the end if that is "".
-    `listed_at` is the database's time before the node was asked. Copies that were recorded later may be missing from
-    the list. Raises: NodeUnknown if the node was removed meanwhile.
-    `listed` are the IDs of the node's files, and `wanted` is the number of copies that a chunk should have. A file
-    without a copy row is rescued if its chunk is needed and has too few good copies, unless the node must delete it.
+    The page covers the IDs after `span[0]` up to `span[1]`, or to the end if `span[1]` is "". `listed` is the IDs of
+    the node's files. `listed_at` is the database time just before the list was requested, so copies recorded after that
+    may not be in the list. `wanted` is the target number of copies per chunk.
+
+    A file with no copy row is rescued if its chunk is referenced and has too few good copies, unless the file is marked
+    for deletion.
+
+    Raises: NodeUnknown if the node was removed in the meantime.
     """
     if not _is_known(node_id):
         raise NodeUnknown(node_id=node_id)
@@ -185,8 +193,8 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
     page = (node_id, span[0], span[1] or END)
     copies = set(_copies_in(*page))
     strays = dict(_strays_in(*page))
-    # Read the copies again after the chunks of uploads. A chunk whose upload is committed meanwhile is then in at least
-    # one of the results.
+    # Reread the copies after reading the upload chunks. That way, a chunk whose upload is committed in between appears
+    # in at least one of the results.
     unrecorded = on_node - copies
     unrecorded -= _among(UploadChunk.chunk_id, unrecorded)
     unrecorded -= _among(Copy.chunk, unrecorded, Copy.node == node_id)
@@ -203,11 +211,11 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
 
 
 def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Findings:
-    """Find the `differences` of a page, and record them.
+    """Compare one inventory page with the database using `differences`, and record the result.
 
-    Most files without a copy row become strays. But if a chunk is needed and has too few copies, its file is recorded
-    as a bad copy, unless the node must delete it. Bad copies are tried before any data counts as lost, and repair
-    replaces them.
+    Most files with no copy row become strays. However, if the chunk is referenced and under-replicated, its file is
+    recorded as a bad copy instead, unless it's marked for deletion. Bad copies are tried before any data is considered
+    lost, and repair replaces them.
     """
     found = differences(node_id, listed, span, listed_at, wanted)
     moment = now()
@@ -225,12 +233,13 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
 
 
 def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
-    """Return strays whose grace period is over.
+    """Return the strays on a node whose grace period has expired.
 
-    There are none while garbage collection on the node is stopped. Strays of chunks with too few good copies are left
-    out.
-    `factor` is the configured number of copies. If a file needs the chunk, the caller must verify the good copies on
-    the `keepers` before it dooms the stray.
+    The list is empty while garbage collection is stopped on the node. Strays whose chunks have too few good copies are
+    excluded.
+
+    `factor` is the configured replication factor. If a file needs the chunk, the caller must verify the good copies on
+    `keepers` before marking the stray for deletion.
     """
     if not _has_strays(node_id) or not _is_collecting(node_id):
         return []
@@ -254,11 +263,11 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
 
 
 def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[str], factor: int) -> bool:
-    """Check again that a stray can be deleted, and mark it as doomed. Return False if it must stay.
+    """Recheck that a stray can be deleted, and mark it for deletion. Return False if it must be kept.
 
-    It must stay if it has become a copy, belongs to a running upload, or is still in its grace period. It must also
-    stay if a file needs the chunk, and too few good copies were verified. `verified` are the nodes whose good copies
-    were just read.
+    A stray is kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
+    also kept if a file needs the chunk and too few good copies were verified. `verified` is the nodes whose good copies
+    have just been read.
     """
     stray = locked(Stray.select().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id))).first()
     locked(Chunk.select().where(Chunk.chunk_id == chunk_id)).execute()
@@ -269,7 +278,7 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
         or is_read_only()
     ):
         return False
-    # Check in this order, because a commit turns an upload's chunk into a copy.
+    # The order of these checks matters, because a commit turns an upload chunk into a copy.
     if UploadChunk.get_or_none(UploadChunk.chunk_id == chunk_id) is not None:
         return False
     if Copy.get_or_none((Copy.chunk == chunk_id) & (Copy.node == node_id)) is not None:
@@ -286,19 +295,19 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
 
 
 def _is_any_older(age_us: int) -> bool:
-    """Return whether any chunk has been unreferenced for this long. Most rounds end with this question."""
+    """Return whether any chunk has been unreferenced for this long. Most runs stop at this check."""
     return _has_unreferenced(confirmed_now() - age_us)
 
 
 def _was_good(node_id: str, listed_at: int) -> Any:
-    """Return the condition for good copies on a node that were recorded before it made its list."""
-    # A moment in the future comes from a clock that was ahead.
+    """Build the SQL condition for a node's good copies that were recorded before it listed its files."""
+    # A timestamp in the future comes from a clock that was ahead.
     is_newer = Copy.created_at.between(listed_at, now() + TOLERANCE_US)
     return (Copy.node == node_id) & (Copy.state == "good") & ~is_newer
 
 
 def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
-    """Mark copies as bad if they still are as `differences` saw them. Return how many."""
+    """Mark copies as bad if they haven't changed since `differences` read them. Return the number marked."""
     missing: list[str] = []
     for batch in _batches(ids):
         query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _was_good(node_id, listed_at))
@@ -325,19 +334,19 @@ def _good_copies(ids: set[str]) -> dict[str, int]:
 
 
 def _among(column: Any, ids: set[str], condition: Any = True) -> set[str]:
-    """Return the IDs that occur in a column, in rows that meet the condition."""
+    """Return the given IDs that appear in `column`, considering only rows that match `condition`."""
     query = column.model.select(column).where(condition)
     return {found for batch in _batches(ids) for (found,) in rows(query.where(column.in_(batch)))}
 
 
 def _batches(ids: set[str]) -> Iterator[list[str]]:
-    """Yield sorted IDs in batches that fit into one statement on both engines."""
+    """Yield the IDs in sorted batches that fit in a single statement on both database engines."""
     ordered = sorted(ids)
     for start in range(0, len(ordered), BATCH):
         yield ordered[start : start + BATCH]
 
 
-# These run for each node in every round.
+# These queries are executed for every node in every maintenance run.
 @prepared.rows(str)
 def _copies_in(node_id: str, after: str, last: str) -> Any:
     return Copy.select(Copy.chunk).where(Copy.node == node_id, within(Copy.chunk, after, last))

@@ -1,7 +1,7 @@
-"""Mark unused chunks as doomed before their grace period ends.
+"""Mark unused chunks for deletion before their grace period expires.
 
-A full node, an account with too many of them, or an operator is the reason. `orphans` explains what follows. The chunks
-of open uploads are in another table, and so are never touched.
+This happens when a node is full, when an account has too many unused chunks, or when an admin requests it. See
+`orphans` for the steps that follow. Chunks from open uploads are in a separate table, so they're never affected.
 """
 
 from __future__ import annotations
@@ -32,34 +32,34 @@ if TYPE_CHECKING:
 
 _IS_UNUSED = Chunk.unreferenced_at.is_null(False)
 
-# No receipt says where such a chunk is, or whether it was sent at all.
+# Chunks with no acknowledgement to say where they're stored, or whether they were sent at all.
 _IS_UNCONFIRMED = Chunk.checksum == ""
 
-# Other chunks without a user may be ones that background encryption is storing right now.
+# Chunks that belong to an account. A chunk with no account may be one that background encryption is storing right now.
 _IS_OF_ACCOUNT = Chunk.account_id.is_null(False)
 
 
 @dataclass(frozen=True)
 class Holds:
-    """How long an unused chunk is kept, unless an operator deletes it."""
+    """How long an unused chunk is kept, unless an admin deletes it."""
 
-    # A chunk is kept this long after its last use, for transfers that are still ending.
+    # How long a chunk is kept after its last use, so that transfers in progress can finish.
     transfer_us: int
-    # An unencrypted chunk is kept this long, because a download may have begun before encryption replaced it.
+    # How long an unencrypted chunk is kept, because a download may have started before encryption replaced it.
     unsealed_us: int
-    # A chunk is kept this long after a backup that refers to it.
+    # How long a chunk is kept after a backup that refers to it.
     backup_us: int
 
 
 @dataclass(frozen=True)
 class Price:
-    """What deleting the chunks that were unused by `until_at` frees and costs."""
+    """The space freed, and the backup data lost, by deleting the chunks that were unused as of `until_at`."""
 
     until_at: int
     disk_bytes: int
-    # This part of the freed bytes belongs to chunks without a receipt, each counted once.
+    # The part of the freed space that belongs to unacknowledged chunks, counting each chunk once.
     unconfirmed_bytes: int
-    # For each affected backup, this holds when it was made, and the bytes of content that it loses.
+    # For each affected backup, when it was made and how many bytes of content it would lose.
     backups: list[tuple[int, int]]
 
 
@@ -67,23 +67,23 @@ class Price:
 class Excess:
     """An account's unused chunks beyond its limit."""
 
-    # These chunks are to be deleted now.
+    # The chunks to delete now.
     chunk_ids: list[str]
-    # After that, this many bytes are still above the limit.
+    # The bytes still over the limit after those chunks are deleted.
     rest_bytes: int
 
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
-    """Mark a node's copies that were unused for longest, until they add up to `excess_bytes`. Return their size.
+    """Mark a node's longest-unused copies for deletion until they total `excess_bytes`. Return their size.
 
-    The node is too full, and deletes the marked copies before their grace period ends. Copies that are already marked
-    count towards `excess_bytes`. `holds` say how long transfers and backups still protect an unused chunk.
+    This lets a node that's too full delete copies before their grace period expires. Copies that are already marked
+    count towards `excess_bytes`. `holds` specifies how long transfers and backups still protect an unused chunk.
     """
     if is_read_only():
         return 0
     here = Node.node_id == node_id
     excess_bytes -= _copy_bytes((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD)
-    # Older backups yield only if nothing else is left.
+    # Only delete chunks that older backups refer to if there's nothing else left.
     chunks = _deletable(_is_free(holds, confirmed_now()), here, limit)
     chunks = chunks or _deletable(_is_free(holds, confirmed_now(), is_full=True), here, limit)
     size = _doom(_first(chunks, excess_bytes), here)
@@ -93,20 +93,21 @@ def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
 
 
 def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Excess:
-    """Choose up to `limit` unused chunks of an account, so that the others add up to `allowed_bytes`.
+    """Choose up to `limit` of an account's unused chunks to delete, so that the rest fit in `allowed_bytes`.
 
-    Each chunk counts once. Those that a finished backup keeps do not count, because the account cannot help that.
-    This reads all its unused chunks, so it must not run in a transaction that others wait for.
+    Each chunk is counted once. Chunks kept for a finished backup aren't counted, because the account has no control
+    over that. This reads all of the account's unused chunks, so it must not run in a transaction that blocks others.
     """
     saved = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
     its = _unused_of(account_id)
-    # A small chunk counts as more, because it still takes a block of the disk and its rows.
+    # Small chunks are counted at a minimum size, because each one still uses a disk block and database rows.
     weight = Case(None, [(Chunk.length < UNUSED_CHUNK_BYTES, UNUSED_CHUNK_BYTES)], Chunk.length)
     counted_bytes = Chunk.select(fn.SUM(weight)).where(its & _has_file(True) & ~fn.EXISTS(saved)).scalar()
     excess_bytes = int(counted_bytes or 0) - allowed_bytes
     if excess_bytes <= 0:
         return Excess([], 0)
-    # What never belonged to a file goes first, so that failed attempts do not shorten the grace of deleted files.
+    # Delete chunks that never belonged to a file first, so that failed uploads don't shorten the grace period of
+    # deleted files.
     order = (Chunk.created_at == Chunk.unreferenced_at).desc(), Chunk.unreferenced_at
     free = Chunk.select(Chunk.chunk_id, weight).where(its & _is_free(holds, confirmed_now()) & _has_file(True))
     chosen = _first(dict(rows(free.order_by(*order).limit(limit))), excess_bytes)
@@ -114,7 +115,7 @@ def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Exc
 
 
 def trim(account_id: str, chunk_ids: Sequence[str], holds: Holds) -> int:
-    """Mark the chunks that `excess` chose, unless something keeps them by now. Return how many."""
+    """Mark the chunks chosen by `excess` for deletion, unless they're now protected. Return the number marked."""
     if is_read_only():
         return 0
     chosen = _deletable(Chunk.chunk_id.in_(chunk_ids) & _is_free(holds, confirmed_now()), True, len(chunk_ids))
@@ -124,17 +125,20 @@ def trim(account_id: str, chunk_ids: Sequence[str], holds: Holds) -> int:
 
 
 def count_deleted(account_id: str) -> int:
-    """Count the rows of an account's unused chunks for which no node has a file that could still be marked."""
+    """Count the rows for an account's unused chunks that have no files left to mark for deletion on any node."""
     return int(Chunk.select().where(_unused_of(account_id) & ~_has_file(True)).count())
 
 
 def forget_deleted(account_id: str, age_us: int, limit: int) -> int:
-    """Delete up to `limit` of those rows, if all nodes had an inventory `age_us` after their use. Return how many."""
+    """Delete up to `limit` of the rows that `count_deleted` counts. Return the number deleted.
+
+    A row is only deleted once every node has had an inventory at least `age_us` after the chunk's last use.
+    """
     return orphans.forget_bare(_unused_of(account_id), age_us, limit)
 
 
 def is_freeing(holds: Holds, within_us: int, report_us: int) -> bool:
-    """Return whether a full node can delete a chunk within that time, or deleted some in the last `report_us`."""
+    """Return whether a full node can delete a chunk within `within_us`, or did so in the last `report_us`."""
     if is_read_only():
         return False
     is_due = _is_free(holds, confirmed_now() + within_us, is_full=True) & _has_file(Node.is_online)
@@ -144,16 +148,16 @@ def is_freeing(holds: Holds, within_us: int, report_us: int) -> bool:
 
 
 def check_open() -> None:
-    """Check that the drive is not waiting to be reconciled after a restore. Raises: DriveRestored."""
+    """Check that the cluster isn't waiting to be reconciled after a restore. Raises: DriveRestored."""
     if is_restored():
         raise DriveRestored
 
 
 def price(until_at: int | None, grace_us: int) -> Price:
-    """Return how much disk space `reclaim` would free, and how many bytes each recent backup would lose by it.
+    """Return how much disk space `reclaim` would free, and how many bytes each recent backup would lose.
 
-    This concerns the chunks that were unused by `until_at`, or all unused ones if that is None. Backups count for
-    `grace_us`. An unconfirmed chunk comes from an abandoned upload, and may be on no node at all.
+    This covers the chunks that were unused as of `until_at`, or all unused chunks if it's None. A backup counts as
+    recent for `grace_us`. An unconfirmed chunk comes from an aborted upload and may not be on any node.
     """
     if until_at is None:
         until_at = int(Chunk.select(fn.MAX(Chunk.unreferenced_at)).scalar() or 0)
@@ -171,7 +175,7 @@ def price(until_at: int | None, grace_us: int) -> Price:
 
 
 def reclaim(until_at: int, operator: str, limit: int) -> int:
-    """Mark all copies of up to `limit` chunks that were unused by `until_at`. Return the number of chunks."""
+    """Mark all copies of up to `limit` chunks unused as of `until_at` for deletion. Return the chunk count."""
     check_open()
     chosen = _deletable(Chunk.unreferenced_at <= until_at, True, limit)
     if size := _doom(chosen, True):
@@ -180,12 +184,12 @@ def reclaim(until_at: int, operator: str, limit: int) -> int:
 
 
 def unused_bytes(node_id: str) -> int:
-    """Return the size of a node's copies that no file needs."""
+    """Return the total size of the copies on a node that no file needs."""
     return _length(_IS_UNUSED & _has(Copy.chunk, Copy.node.concat("") == node_id))
 
 
 def waiting_bytes() -> int:
-    """Return the size of the unused copies that their nodes have yet to delete."""
+    """Return the total size of the unused copies that are marked for deletion but haven't been deleted yet."""
     return _copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
 
 
@@ -194,7 +198,10 @@ def _unused_of(account_id: str) -> Any:
 
 
 def _is_free(holds: Holds, moment: int, *, is_full: bool = False) -> Any:
-    """Return the condition that no hold keeps an unused chunk at this moment. `is_full`: on a full node."""
+    """Build the SQL condition that no hold protects an unused chunk at the given time.
+
+    Set `is_full` when freeing space on a full node.
+    """
     keeps = refers_to_chunk(holds.backup_us)
     return (
         (Chunk.unreferenced_at < moment - holds.transfer_us)
@@ -208,7 +215,7 @@ def _collecting(nodes: Any) -> Any:
 
 
 def _copies(nodes: Any) -> Any:
-    # The concatenation keeps the database from reading all rows of these nodes instead of the few of a chunk.
+    # The concatenation stops the database from reading every row for these nodes instead of just the few for one chunk.
     return (Copy.state != "doomed") & Copy.node.concat("").in_(_collecting(nodes))
 
 
@@ -217,7 +224,10 @@ def _strays(nodes: Any) -> Any:
 
 
 def _has(column: Any, which: Any = True) -> Any:
-    """Return the condition that a row refers to the chunk. For EXISTS, PostgreSQL might read the whole table."""
+    """Build the SQL condition that some row refers to the chunk.
+
+    This avoids EXISTS, which might make PostgreSQL scan the whole table.
+    """
     return Expression(column.model.select(fn.COUNT(SQL("*"))).where((column == Chunk.chunk_id) & which), ">", 0)
 
 
@@ -226,18 +236,18 @@ def _has_stray(nodes: Any) -> Any:
 
 
 def _has_file(nodes: Any) -> Any:
-    """Return the condition that one of these nodes may have a file of the chunk that can be marked."""
+    """Build the SQL condition that one of these nodes may have a chunk file that can be marked for deletion."""
     return _has(Copy.chunk, _copies(nodes)) | _has_stray(nodes)
 
 
 def _deletable(chunks: Any, nodes: Any, limit: int) -> dict[str, int]:
-    """Lock chunks that no file needs, and return their lengths, the oldest first."""
+    """Lock chunks that no file needs, and return their lengths by ID, oldest first."""
     query = Chunk.select(Chunk.chunk_id, Chunk.length).where(chunks & _has_file(nodes) & ~_has(Extent.chunk))
     return dict(rows(locked(query.order_by(Chunk.unreferenced_at).limit(limit))))
 
 
 def _first(lengths: dict[str, int], total_bytes: int) -> dict[str, int]:
-    """Return the first chunks that add up to `total_bytes`."""
+    """Take chunks in order until their lengths add up to at least `total_bytes`."""
     chosen = {}
     for chunk_id, length in lengths.items():
         if total_bytes <= 0:
@@ -248,10 +258,11 @@ def _first(lengths: dict[str, int], total_bytes: int) -> dict[str, int]:
 
 
 def _doom(chunks: dict[str, int], nodes: Any) -> int:
-    """Mark copies and strays of locked chunks, after checking again that no file needs them. Return their size.
+    """Mark the copies and strays of locked chunks for deletion, and return their total size.
 
-    `nodes` is an SQL condition for the nodes, or True for all. A backup that refers to one of the chunks is marked as
-    broken, because it can no longer be restored completely.
+    This first rechecks that no file needs the chunks. `nodes` is an SQL condition that selects the nodes, or True for
+    all nodes. Any backup that refers to one of the chunks is marked as broken, because it can no longer be fully
+    restored.
     """
     unneeded = Chunk.chunk_id.in_(list(chunks)) & ~_has(Extent.chunk)
     size = _copy_bytes(unneeded & _copies(nodes)) + _length(unneeded & _IS_UNCONFIRMED & _has_stray(nodes))

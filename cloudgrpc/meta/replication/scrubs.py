@@ -1,6 +1,7 @@
-"""Record the progress and results of scrubs, and find the nodes that are due for one.
+"""Record scrub progress and results, and find the nodes that are due for a scrub.
 
-A scrub pass reads all chunks of a node, to find damaged copies. A proof is one chunk that the gateway reads back.
+A scrub pass reads every chunk on a node to find damaged copies. A proof is a check in which the gateway reads a single
+chunk back from the node.
 """
 
 from __future__ import annotations
@@ -33,17 +34,17 @@ class Pass:
 
     node_id: str
     began_at: int
-    # This is the last chunk ID that was read, or "" for none.
+    # The ID of the last chunk read, or "" if none has been read yet.
     after: str
-    # An operator has requested the pass, so it does not wait for the schedule.
+    # Whether an admin requested the pass, in which case it ignores the schedule.
     is_asked: bool
 
 
 @dataclass(frozen=True)
 class Noted:
-    """The result of `note`. `bad` is the number of copies that were newly found to be bad.
+    """The result of `note`. `bad` is the number of newly discovered bad copies.
 
-    `is_going_on` is False if the pass was restarted or ended in the meantime.
+    `is_going_on` is False if the pass was restarted or finished in the meantime.
     """
 
     bad: int
@@ -53,7 +54,7 @@ class Noted:
 def due(span_us: float) -> list[Pass]:
     """Return the passes on online nodes that should start or continue now.
 
-    `span_us` is the time span in which each chunk is read once.
+    `span_us` is the period over which every chunk is read once.
     """
     moment = now()
     nodes = [node for node in all_nodes() if node.is_online and _is_due(node, moment, span_us)]
@@ -64,7 +65,7 @@ def due(span_us: float) -> list[Pass]:
 
 
 def begin(node_id: str) -> int | None:
-    """Start a pass unless one is running. Return when the pass began, or None if the node does not exist."""
+    """Start a pass unless one is already running. Return its start time, or None if the node doesn't exist."""
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return None
@@ -76,9 +77,9 @@ def begin(node_id: str) -> int | None:
 
 
 def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
-    """Return the node's next good copies in the order of chunk IDs, with their checksums and lengths.
+    """Return the node's next good copies in chunk ID order, with their checksums and lengths.
 
-    Chunks without a checksum are skipped. They belong to crashed uploads, which may never have sent them.
+    Chunks with no checksum are skipped, because they come from crashed uploads that may never have sent them.
     """
     query = (
         Copy.select(Copy.chunk, Chunk.checksum, Chunk.length)
@@ -91,14 +92,14 @@ def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
 
 
 def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> Noted:
-    """Record that a pass has read up to `after`, and the bad copies that it found, each with a reason.
+    """Record that a pass has read up to `after`, along with the bad copies it found and the reason for each.
 
-    `began_at` identifies the pass. If it has been restarted or ended since, only the bad copies are recorded.
+    `began_at` identifies the pass. If that pass has since been restarted or finished, only the bad copies are recorded.
     """
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
     found = sum(_note_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
     if node is not None:
-        # Never go back, because another gateway may have continued this pass at the same time.
+        # Never move the position backwards, because another gateway may have continued this pass concurrently.
         Node.update(scrub_after=max(after, node.scrub_after), scrub_bad=Node.scrub_bad + found).where(
             Node.node_id == node_id
         ).execute()
@@ -106,16 +107,16 @@ def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]
 
 
 def _note_bad(chunk_id: str, node_id: str, reason: str) -> bool:
-    """Return False if the copy was already known to be bad."""
+    """Record a bad copy. Return False if it was already known to be bad."""
     if not is_piece(chunk_id):
         return copies.mark_bad(chunk_id, node_id, reason)
-    # The pieces of backups have no rows to mark.
+    # Backup pieces have no rows to mark.
     events.record(kinds.CopyBad(node_id=node_id, chunk_id=chunk_id, reason=reason))
     return True
 
 
 def end(node_id: str, began_at: int) -> bool:
-    """Record that a pass has read everything. Return False if this pass is no longer running."""
+    """Record that a pass has read every chunk. Return False if the pass is no longer running."""
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
     if node is None:
         return False
@@ -130,9 +131,9 @@ def end(node_id: str, began_at: int) -> bool:
 
 
 def ask(node_id: str, operator: str) -> list[str]:
-    """Start a new pass on one node, or on all nodes if `node_id` is "", at the request of an operator.
+    """Start a new pass at an admin's request, on one node or on all nodes if `node_id` is "".
 
-    Return the IDs of the nodes. Raises: NodeUnknown.
+    Return the node IDs. Raises: NodeUnknown.
     """
     condition = Node.node_id == tree.without_nul(node_id) if node_id else True
     node_ids = [node.node_id for node in locked(Node.select().where(condition).order_by(Node.node_id))]
@@ -148,10 +149,10 @@ def ask(node_id: str, operator: str) -> list[str]:
 
 
 def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "") -> bool:
-    """Record a proof, and return whether it counts as failed. `reason`: why it failed.
+    """Record the result of a proof, and return whether it counts as a failure.
 
-    A copy that was given up or found bad since it was chosen proves nothing.
-    A failed proof marks the copy as bad. Each result that counts also changes the trust in the node.
+    A failed proof marks the copy as bad, and `reason` says why it failed. A failure is ignored if the copy was marked
+    for deletion or found to be bad after it was chosen. Every result that counts also updates the node's trust.
     """
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
@@ -165,7 +166,7 @@ def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "
 
 
 def note_nothing_to_prove(node_id: str) -> None:
-    """Record that a node has no copy to read back. If it has been distrusted for long, put it on probation."""
+    """Record that a node has no copy to read back. Put it on probation if it has been untrusted long enough."""
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return
@@ -176,7 +177,10 @@ def note_nothing_to_prove(node_id: str) -> None:
 
 
 def note_loss(node_id: str) -> None:
-    """Count it as a failed proof that a node's own list lacks many copies. After a restore that is to be expected."""
+    """Record a failed proof for a node whose own file list is missing many copies.
+
+    Nothing is recorded after a restore, when missing copies are expected.
+    """
     if is_read_only():
         return
     node = locked(Node.select().where(Node.node_id == node_id)).first()
@@ -185,7 +189,7 @@ def note_loss(node_id: str) -> None:
 
 
 def set_trust(node: Node, trust: Trust, operator: str = "") -> None:
-    """Store the trust in a node whose row is locked, and record an event if distrust begins or ends."""
+    """Save a node's trust, and record an event if it becomes trusted or untrusted. Its row must be locked."""
     since_at = (node.distrusted_at or now()) if trust.is_distrusted else None
     update_row(
         Node.node_id,
@@ -210,5 +214,5 @@ def _is_due(node: NodeState, moment: int, span_us: float) -> bool:
         return True
     if node.scrub_began_at is not None:
         return scrub.wait_us(node.scrub_began_at, node.scrub_after, moment, span_us) <= 0
-    # Chunks were verified when a new node received them, so its first pass can wait.
+    # A new node's chunks were verified when it received them, so its first pass can wait.
     return scrub.next_pass_at(node.scrubbed_at or node.registered_at, span_us) <= moment

@@ -1,7 +1,7 @@
-"""Find how copies are distributed over the nodes, and mark surplus copies for deletion.
+"""Find out how copies are distributed across the nodes, and mark surplus copies for deletion.
 
-Chunks whose good copies are on the same nodes form one group. `look` takes the groups from the totals of the audit.
-`find` then returns single chunks of a group, from the ranges that have some.
+Chunks whose good copies are on the same set of nodes form a group. `look` builds the groups from the audit totals.
+`find` then returns a group's individual chunks by searching the ranges that contain any.
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-# One search takes chunks from at most this many ranges, because the audit counts each of them again afterwards.
+# The maximum number of ranges that one search takes chunks from, because the audit has to recount each of them
+# afterwards.
 RANGES = 32
 
-# This must be written exactly as in the partial index of copies that are not good. Otherwise SQLite does not use it.
+# This must exactly match the condition of the partial index on copies that aren't good, or SQLite won't use the index.
 NOT_GOOD = Copy.state != SQL("'good'")
 
 
@@ -47,7 +48,7 @@ class Held:
 
 @dataclass(frozen=True)
 class Spare:
-    """A surplus copy. `verified` are the nodes whose copies of the chunk were just read and are intact."""
+    """A surplus copy. `verified` is the nodes whose copies of the chunk have just been read and found intact."""
 
     chunk_id: str
     node_id: str
@@ -55,9 +56,10 @@ class Spare:
 
 
 def look(factor: int, delay_us: int, takers: Collection[str] | None = None) -> Survey:
-    """Return the distribution of all copies. Copies on an offline node count until it has been offline for `delay_us`.
+    """Return the distribution of all copies.
 
-    `takers` are the nodes that accept new copies, or None for all that are online and writable.
+    A node's copies still count until it has been offline for `delay_us`. `takers` is the nodes that accept new copies,
+    or None for all online, writable nodes.
     """
     members = all_members(delay_us, takers)
     wanted = wanted_copies(factor, sum(member.is_staying for member in members.values()))
@@ -66,9 +68,10 @@ def look(factor: int, delay_us: int, takers: Collection[str] | None = None) -> S
 
 
 def find(wanted: Iterable[tuple[Sequence[Group], int]], limit: int, skipped: Collection[str] = ()) -> list[Held]:
-    """Return up to `limit` needed chunks of these groups. `wanted` has groups and the maximum length of their chunks.
+    """Return up to `limit` referenced chunks from the given groups.
 
-    The tallies only say where to search. The chunks and their holders are read from their own rows.
+    Each item in `wanted` pairs a list of groups with a maximum chunk length. The tallies only indicate where to search;
+    the chunks and their holders are read from their own rows.
     """
     found: list[Held] = []
     fruitful: set[tallies.Span] = set()
@@ -82,11 +85,10 @@ def find(wanted: Iterable[tuple[Sequence[Group], int]], limit: int, skipped: Col
 
 
 def unneeded_on(node_id: str, limit: int) -> list[Held]:
-    """Return chunks that have a copy on this node but are no longer needed, and will be deleted after a grace period.
+    """Return unreferenced chunks with a copy on this node, which will be deleted after the grace period.
 
-    Only chunks with a good copy on some node are returned.
-    Each chunk comes with all nodes that have a good copy. Chunks without a checksum are left out, because their copies
-    cannot be verified.
+    Only chunks that have a good copy on some node are returned, each with all the nodes that have one. Chunks with no
+    checksum are excluded, because their copies can't be verified.
     """
     copy_here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state != "doomed"))
     good = Copy.alias()
@@ -104,25 +106,25 @@ def unneeded_on(node_id: str, limit: int) -> list[Held]:
 
 
 def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
-    """Check surplus copies again, and mark those that are not needed as doomed. Return the IDs of their chunks.
+    """Recheck surplus copies, mark the unneeded ones for deletion, and return their chunk IDs.
 
-    Enough verified copies must remain: the wanted number, or one if no file needs the chunk. Copies on offline nodes
-    stay. They cannot be deleted now, and may be needed by the time the node returns. A bad copy is only doomed if no
-    file needs its chunk. Otherwise repair replaces it.
+    Enough verified copies must remain: the target number, or one if no file needs the chunk. Copies on offline nodes
+    are kept, because they can't be deleted now and may be needed by the time the node returns. A bad copy is only
+    marked for deletion if no file needs its chunk. Otherwise, repair replaces it.
     """
     given_up: Counter[str] = Counter()
     chunk_ids = []
     staying = {node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.draining_at.is_null()))}
     wanted = wanted_copies(factor, len(staying))
-    # Lock all rows at once and always in the same order, so that two such transactions cannot deadlock.
+    # Lock all the rows together and always in the same order, so that two of these transactions can't deadlock.
     ids = sorted({spare.chunk_id for spare in spares})
     is_needed = {
         chunk.chunk_id: chunk.unreferenced_at is None
         for chunk in locked(Chunk.select().where(Chunk.chunk_id.in_(ids)).order_by(Chunk.chunk_id))
     }
-    # For each chunk, this holds the state of its copy on each node.
+    # Maps chunk ID to node ID to the state of that copy.
     states_by_chunk: dict[str, dict[str, str]] = {chunk_id: {} for chunk_id in ids}
-    # Lock the copies too, so that no copy can be marked as bad while it counts as good here.
+    # Lock the copies too, so that none can be marked as bad while it's being counted as good here.
     copies = Copy.select(Copy.chunk, Copy.node, Copy.state).where(Copy.chunk.in_(ids) & (Copy.state != "doomed"))
     for chunk_id, node_id, state in rows(locked(copies.order_by(Copy.chunk, Copy.node))):
         states_by_chunk[chunk_id][node_id] = state
@@ -133,7 +135,7 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
         good = {node_id for node_id, state in states.items() if state == "good"}
         # A node may have gone offline since its copy was read.
         keepers = (good & staying & online & trusted & set(spare.verified)) - {spare.node_id}
-        # `may_go` are the nodes whose copy may be doomed, and `enough` is how many keepers must remain.
+        # `may_go` is the nodes whose copy can be marked for deletion, and `enough` is how many keepers must remain.
         may_go, enough = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
         if spare.node_id not in may_go & online or len(keepers) < enough:
             continue
@@ -148,20 +150,20 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
 
 
 def all_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dict[str, Member]:
-    """Return all nodes by ID. The arguments are those of `look`."""
+    """Return all nodes, keyed by ID. See `look` for the arguments."""
     repair_asked_at = _repair_asked_at()
     return {node.node_id: _member(node, delay_us, repair_asked_at, takers) for node in all_nodes()}
 
 
 def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> Member:
-    """Describe a node for the decisions about repair and rebalancing.
+    """Build the description of a node that repair and rebalancing base their decisions on.
 
-    The copies of an offline node still count for `delay_us`, unless an operator has asked for an immediate repair since
-    it left. `takers` are the nodes that accept new copies, or None for all that are online and writable.
+    An offline node's copies still count for `delay_us`, unless an admin has requested an immediate repair since it went
+    offline. `takers` is the nodes that accept new copies, or None for all online, writable nodes.
     """
 
     def has_left_within(span_us: int) -> bool:
-        """Return whether the node left so recently that repair waits for it. An operator can end the wait."""
+        """Return whether the node left recently enough for repair to wait. An admin can skip the wait."""
         return (node.offline_since_at or 0) > max(node.read_at - span_us, repair_asked_at)
 
     is_staying = node.draining_at is None
@@ -186,10 +188,10 @@ def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collec
 
 
 def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tallies.Span, list[Held]]]:
-    """Yield the chunks of the groups, range by range.
+    """Yield the chunks in the given groups, one range at a time.
 
-    `wanted` pairs groups with the greatest length of a chunk to find. The stored tallies only say which ranges to read.
-    They may be out of date, so each chunk's holders are read again and compared with the groups.
+    Each item in `wanted` pairs a list of groups with a maximum chunk length. The stored tallies only indicate which
+    ranges to read. They may be out of date, so each chunk's holders are reread and compared with the groups.
     """
     for groups, longest in wanted:
         keys = {group.key for group in groups}

@@ -1,4 +1,4 @@
-"""Count the chunks and files in a range of IDs, and read the totals that the audit keeps."""
+"""Count the chunks and files in an ID range, and read the totals that the audit maintains."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from cloudgrpc.meta.replication.models import AuditRange, Chunk, Copy, RangeTall
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-# This sorts after every ID.
+# A sentinel that sorts after every ID.
 END = "z" * 33
 
 RANGES_AT_ONCE = 16
 
-# A drive that has no ranges yet is read in parts of this size, because all its rows might not fit into memory.
+# The batch size for reading a cluster that has no ranges yet, since its rows might not all fit in memory.
 ROWS_AT_ONCE = 10_000
 
 
@@ -40,24 +40,24 @@ ALL = Span("", END)
 
 @dataclass(frozen=True)
 class Counted:
-    """The contents of a span. Both mappings are by holders."""
+    """The counts for a span. Both mappings are keyed by holders."""
 
     span: Span
     tallies: dict[str, Tally]
-    # This is the length of the shortest needed chunk.
+    # The length of the shortest referenced chunk.
     shortest_bytes: dict[str, int]
 
 
 @dataclass(frozen=True)
 class Totals:
-    """The tallies of the whole drive by holders, and when the oldest part of them was counted."""
+    """The tallies for the whole cluster, keyed by holders, and when the oldest range in them was counted."""
 
     tallies: dict[str, Tally]
     counted_at: int
 
 
 def totals() -> Totals:
-    """Return the kept totals. A drive that has none, such as a small one, is counted now."""
+    """Return the stored totals, or count them now if there aren't any, as in a small cluster."""
     oldest_at = _oldest_count()
     if oldest_at is None:
         sums: defaultdict[str, Tally] = defaultdict(Tally)
@@ -69,11 +69,11 @@ def totals() -> Totals:
 
 
 def count(span: Span) -> Counted:
-    """Count a span from the rows of its chunks and entries.
+    """Count a span by reading its chunk and entry rows.
 
-    The sums are grouped by holders, the nodes with a good copy. A needed chunk is live if the newest version of a file
-    outside the trash uses it, and otherwise counts as history. An unused chunk counts only in `deleted_bytes`, once for
-    each copy on a disk.
+    The totals are grouped by holders (the nodes with a good copy). A referenced chunk is live if it's used by the
+    latest version of a file outside the trash, and otherwise counts as history. An unused chunk only counts towards
+    `deleted_bytes`, once for each copy on disk.
     """
     newest = _newest_in(*span)
     files = [folder_id for folder_id, kind in _entries_in(*span) if kind == "file"]
@@ -98,20 +98,20 @@ def count(span: Span) -> Counted:
             its["history_bytes"] += length
         if not is_sealed:
             its.update(unsealed=1, bytes_unsealed=length)
-    # Files have no holders, so their number is kept in the tally with the empty key.
+    # Files have no holders, so the file count goes in the tally with the empty key.
     sums[NOBODY]["files"] = sum(folder_id in live_folders for folder_id in files)
     tallies = {holders: replace(NOTHING, **its) for holders, its in sums.items() if its.total()}
     return Counted(span, tallies, shortest)
 
 
 def cut(span: Span, rows: int) -> str | None:
-    """Return the ID up to which a span has this many rows in some table, or None if it has no more than that."""
+    """Return the ID at which a span first reaches `rows` rows in any table, or None if no table has more."""
     pairs = [query(*span, rows - 1) for query in _ROWS_AFTER]
     return min((pair[0] for pair in pairs if pair[1:] and pair[0] != span.last), default=None)
 
 
 def parts(span: Span) -> Iterator[Span]:
-    """Yield a range as it is, and the whole drive in parts that fit into memory."""
+    """Yield a single range unchanged, or split the full ID space into parts that fit in memory."""
     if span == ALL:
         while last := cut(span, ROWS_AT_ONCE):
             yield Span(span.after, last)
@@ -120,7 +120,7 @@ def parts(span: Span) -> Iterator[Span]:
 
 
 def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
-    """Yield the spans that had needed chunks with these holders and up to this length when they were counted."""
+    """Yield the spans that, when last counted, had referenced chunks of up to `max_bytes` with these holders."""
     if not _has_ranges():
         yield ALL
         return
@@ -131,29 +131,29 @@ def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
 
 @prepared.number
 def staying_nodes() -> Any:
-    """Return the number of nodes that are not draining, online or not."""
+    """Return the number of nodes that aren't draining, including offline nodes."""
     return Node.select(fn.COUNT(Node.node_id)).where(Node.draining_at.is_null())
 
 
 def holders_of_chunk() -> Any:
-    """Return an SQL expression that joins the IDs of the nodes with a good copy of a Chunk, in any order."""
+    """Build an SQL expression that joins the IDs of the nodes with a good copy of a `Chunk`, in any order."""
     joined = fn.STRING_AGG(Copy.node, SQL("','")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
     return Copy.select(fn.COALESCE(joined, NOBODY)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
 
 
 @lru_cache(maxsize=1 << 16)
 def in_order(holders: str) -> str:
-    """Sort the result of `holders_of_chunk`, so that a group has one name, on each engine and in each language."""
+    """Sort the result of `holders_of_chunk`, so that a group has the same key on any engine and in any locale."""
     return ",".join(sorted(holders.split(",")))
 
 
 def within(column: Any, after: str, last: str) -> Any:
-    """Return the condition that a column is in the span from `after` to `last`."""
+    """Build the SQL condition that a column is in the span from `after` (exclusive) to `last` (inclusive)."""
     return (column > after) & (column <= last)
 
 
 def _live(folder_ids: Iterable[str | None]) -> set[str]:
-    """Return the folders among and above these that are neither deleted nor below a deleted one."""
+    """Return these folders and their ancestors, excluding any that are deleted or inside a deleted folder."""
     children: defaultdict[str | None, list[str]] = defaultdict(list)
     seen = set[str]()
     todo = {one for one in folder_ids if one}
@@ -165,13 +165,13 @@ def _live(folder_ids: Iterable[str | None]) -> set[str]:
             children[parent_id].append(entry_id)
         todo = {parent_id for _, parent_id in found if parent_id} - seen
     live = children[None]
-    # The list grows during the loop, which so walks the whole tree (breadth first).
+    # Breadth-first traversal: the list grows during the loop, so the loop visits the whole tree.
     for entry_id in live:
         live.extend(children[entry_id])
     return set(live)
 
 
-# These use look-ups for each row. With joins, PostgreSQL may read the other table whole.
+# These queries use a lookup per row, because with a join PostgreSQL may scan the whole of the other table.
 @prepared.rows(tuple[str, int, int, int, str | None, int | None])
 def _chunks_in(after: str, last: str) -> Any:
     on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
@@ -182,7 +182,7 @@ def _chunks_in(after: str, last: str) -> Any:
 
 @prepared.rows(tuple[str, str | None])
 def _newest_in(after: str, last: str) -> Any:
-    """Return each extent's chunk, and the folder of its file if its version is the newest."""
+    """Return each extent's chunk, along with its file's folder if the extent belongs to the latest version."""
     if_newest = Case(None, [(Entry.version_id == Version.version_id, Entry.parent)])
     folder = Entry.select(if_newest).where(Entry.entry_id == Version.entry)
     of_version = Version.select(folder).where(Version.version_id == Extent.version)
@@ -217,7 +217,7 @@ def _totals() -> Any:
     return TotalTally.select(TotalTally.holders, *(getattr(TotalTally, name) for name in SUMS))
 
 
-# SQLite uses the partial index only if its condition has no parameter.
+# SQLite only uses the partial index if the condition has no bound parameters.
 @prepared.rows(str)
 def _previews_in(after: str, last: str) -> Any:
     return Extent.select(Extent.chunk).where(SQL("position < 0"), within(Extent.chunk, after, last))

@@ -1,6 +1,7 @@
-"""Record whose unused chunks take disk space, and on which nodes an upload may have left files without a receipt.
+"""Track who owns the unused chunks on disk, and where uploads may have left unacknowledged files.
 
-Such a place is recorded as a stray, although the node may have no such file. Its next inventory then forgets the stray.
+Each possible location is recorded as a stray, even though the node may not have the file. If it doesn't, the node's
+next inventory removes the stray.
 """
 
 from __future__ import annotations
@@ -29,14 +30,14 @@ LAST_POSITION = 2**31 - 1
 
 @dataclass(frozen=True)
 class Owner:
-    """The account to whose drive an upload goes."""
+    """The account that owns the drive being uploaded to."""
 
     account_id: str
     quota_bytes: int
 
 
 def owners(chunk_ids: Sequence[str]) -> dict[str, Owner]:
-    """Return the owner of each of these chunks that still belongs to an open upload."""
+    """Return the owner of each given chunk that still belongs to an open upload."""
     return {chunk_id: Owner(account_id, quota_bytes) for chunk_id, account_id, quota_bytes in _owners(chunk_ids)}
 
 
@@ -49,22 +50,23 @@ def owner_of(upload_id: str) -> Owner:
 
 
 def note_tickets(places: Iterable[tuple[str, str]]) -> None:
-    """Record that a client may write these chunks to these nodes. It need not report that it did."""
+    """Record that a client is allowed to write these chunks to these nodes. It may do so without reporting it."""
     moment = now()
     for chunk_id, node_id in places:
         _note_ticket(chunk_id, node_id, moment)
 
 
 def note_receipts(places: Iterable[tuple[str, str]]) -> None:
-    """Record that the files of these chunks on these nodes are no strays."""
+    """Record that these chunk files have been acknowledged by their nodes, so they aren't strays."""
     for chunk_id, node_id in places:
         _forget_stray(chunk_id, node_id)
 
 
 def discard(upload_id: str, first: int = 0, last: int = LAST_POSITION) -> None:
-    """Turn an open upload's chunks from position `first` to `last` (included) into orphans of the drive's owner.
+    """Turn an open upload's chunks at positions `first` to `last` (inclusive) into orphans.
 
-    The caller must have locked the upload's row. A chunk without receipts may be on any node.
+    The orphans count against the drive's owner. A chunk with no acknowledgements could be on any node. The caller must
+    have locked the upload's row.
     """
     which = upload_id, first, last
     if _adopt_chunks(now(), *which):
@@ -74,7 +76,7 @@ def discard(upload_id: str, first: int = 0, last: int = LAST_POSITION) -> None:
 
 
 def forget_unsent(chunk_ids: Sequence[str]) -> None:
-    """Delete all rows of planned chunks that no node can have, because their IDs never left the gateway."""
+    """Delete all rows for planned chunks that can't be on any node because their IDs never left the gateway."""
     for batch in batches(chunk_ids):
         is_planned = UploadChunk.chunk_id.in_(batch)
         their_uploads = UploadChunk.select(UploadChunk.upload).where(is_planned)
@@ -88,11 +90,12 @@ def forget_unsent(chunk_ids: Sequence[str]) -> None:
 def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> Any:
     """Insert an upload's chunks into `Chunk` as unreferenced, so that garbage collection deletes their files.
 
-    A chunk without a receipt has no length yet. It is estimated from the upload's size and the chunk's position.
+    An unacknowledged chunk has no length yet, so its length is estimated from the upload's size and the chunk's
+    position.
     """
     is_sealed = Upload.wrapped_key != ""
     rest = Upload.size_bytes - UploadChunk.position.cast("BIGINT") * CHUNK_BYTES
-    # In an upload in parts, the position says nothing about a chunk's length, so the estimate is a full chunk.
+    # In a multipart upload, a chunk's position says nothing about its length, so assume a full chunk.
     is_last = Upload.next_slot.is_null() & (rest < CHUNK_BYTES)
     length = fn.COALESCE(UploadChunk.length, Case(None, [(is_last, rest)], CHUNK_BYTES))
     columns = {
@@ -114,7 +117,7 @@ def _is_meant(upload_id: str, first: int, last: int) -> Any:
 
 
 def _typed(moment: int) -> Any:
-    # Without a type, PostgreSQL treats a parameter in a SELECT as text.
+    # Without a cast, PostgreSQL treats a parameter in a SELECT as text.
     return Cast(moment, "BIGINT")
 
 

@@ -1,1 +1,1 @@
-"""Store the shares between people: their permissions, their names, and the consent of those who receive them."""
+"""Store shares between users: their permissions, their names and their recipients' consent."""

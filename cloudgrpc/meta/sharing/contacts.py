@@ -1,7 +1,8 @@
-"""Keep strangers from putting files on a person's devices, by an allowlist and a blocklist of owners.
+"""Stop unknown senders from putting files on a user's devices, using an allowlist and a blocklist of owners.
 
-A `Contact` is one person's answer to all shares of one owner: accepted or blocked. Without a contact, that owner's
-shares wait for an answer. Each share also holds a copy of the answer in `Share.consent`, so that lists need no join.
+A `Contact` is a recipient's response to all shares from one owner: accepted or blocked. If there's no contact, that
+owner's shares are pending. The response is also copied to `Share.consent` on each share, so that listing shares doesn't
+need a join.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from cloudgrpc.meta.sharing.models import Contact, Share
 
 
 def consent(email: str, owner_email: str) -> str:
-    """Return the answer of the person at `email` to this owner's shares, or WAITING if there is none."""
+    """Return the recipient's response to this owner's shares, or WAITING if they haven't responded."""
     answer = Contact.select(Contact.consent).where(_is_contact(email, owner_email)).scalar()
     return str(answer or WAITING)
 
@@ -34,48 +35,48 @@ def shares_from(email: str, owner_email: str) -> Any:
 
 
 def set_consent(email: str, owner_email: str, answer: str) -> None:
-    """Store a person's answer to an owner's future shares, and apply it to the present ones that are not accepted.
+    """Save the recipient's response for an owner's future shares, and apply it to unaccepted ones.
 
-    The answer WAITING deletes the contact.
+    Passing WAITING deletes the contact.
     """
     Contact.delete().where(_is_contact(email, owner_email)).execute()
     if answer != WAITING:
         Contact.insert(email=email, other_email=owner_email, consent=answer).on_conflict_ignore().execute()
 
     not_accepted = shares_from(email, owner_email) & (Share.consent != ACCEPTED)
-    # Accepted shares reach the person's sync apps, so each needs a tombstone when it ends.
+    # Accepted shares reach the recipient's sync apps, so each one needs a tombstone when it ends.
     if answer == ACCEPTED:
-        # This comes before the update, after which the condition would match nothing.
+        # This must run before the update, because afterwards the condition matches nothing.
         ended_shares.watch(not_accepted)
     Share.update(consent=answer).where(not_accepted).execute()
 
 
 def follow(old_email: str, new_email: str) -> None:
-    """Move an account's answers, and other people's answers about it, to its new address.
+    """Move an account's responses, and other people's responses to it, to its new email address.
 
-    The account's shares must have been moved already.
+    The account's shares must already have been moved.
     """
-    # The account's own answers replace any that are stored for the new address.
+    # The account's own responses replace any already stored for the new address.
     Contact.delete().where(Contact.email == new_email).execute()
     Contact.update(email=new_email).where(Contact.email == old_email).execute()
 
-    # Other people's answers move too, but a block of the new address stays in force.
+    # Other people's responses move too, but an existing block on the new address stays in place.
     answers_about_account = Contact.select(Contact.email, Contact.consent).where(Contact.other_email == old_email)
     for receiver_email, answer in rows(answers_about_account):
         if consent(receiver_email, new_email) != BLOCKED:
             set_consent(receiver_email, new_email, answer)
     Contact.delete().where(Contact.other_email == old_email).execute()
 
-    # Shares may have been waiting at the new address. The account's answers now apply to them.
+    # The new address may have pending shares, so apply the account's responses to them.
     own_answers = Contact.select(Contact.other_email, Contact.consent).where(Contact.email == new_email)
     for owner_email, answer in rows(own_answers):
         set_consent(new_email, owner_email, answer)
 
 
 def forget(email: str) -> None:
-    """Delete the answers of a removed account, and other people's acceptance of its shares.
+    """Delete a removed account's responses, and other people's acceptance of its shares.
 
-    Blocks against its address stay, because otherwise it could lift them by enrolling again.
+    Blocks on its address are kept. Otherwise the user could clear them by signing up again.
     """
     is_own_answer = Contact.email == email
     accepts_account = (Contact.other_email == email) & (Contact.consent == ACCEPTED)

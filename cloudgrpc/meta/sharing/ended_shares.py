@@ -1,17 +1,18 @@
-"""Keep an ended share listed for sync apps for 30 days, as a tombstone.
+"""Keep ended shares listed for sync apps for 30 days, as tombstones.
 
-A sync app deletes its local copy of a folder that disappears from the server, including edits that it has not uploaded
-yet. So the share stays in the app's lists after it has stopped giving access, and its receiver can save that work.
+When a folder disappears from the server, a sync app deletes its local copy, including any edits it hasn't uploaded yet.
+To give the recipient time to save that work, a share stays in the app's listings after it stops granting access.
 
-The tombstone is the share's `ShareName`, which outlives the share, the entry and the owner. A name without a live share
-counts as ended, whatever the cause, so no code that ends a share has to write anything. Upkeep notices the end later,
-tells the receiver, and counts the days.
+The tombstone is the share's `ShareName`, which outlives the share, the entry and the owner. A name with no live share
+counts as ended, whatever the cause, so code that ends a share doesn't have to write a tombstone. Maintenance later
+detects that the share has ended, notifies the recipient and starts the countdown.
 
-A name is "watched" once its share is accepted, because only then can a device have a copy. Its `ended_at` is then:
+A name is "watched" once its share is accepted, because only then can a device have a copy. Its `ended_at` is then one
+of:
 
-    None        The share was live when upkeep last looked.
-    a time      Upkeep found the share ended at this time. It is listed for KEPT_US from then.
-    REMOVED     The share has ended, and is no longer listed.
+    None        The share was live when maintenance last checked.
+    a time      When maintenance found that the share had ended. It stays listed for `KEPT_US` from then.
+    REMOVED     The share has ended and is no longer listed.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ _IS_WATCHED = ShareName.entry_number > 0
 
 @dataclass(frozen=True)
 class Ended:
-    """The columns of a watched `ShareName`. They suffice to list a share whose own rows are gone."""
+    """The columns of a watched `ShareName`, which are enough to list a share after its own rows are deleted."""
 
     owner: str
     entry_id: str
@@ -60,7 +61,7 @@ class Ended:
 
     @property
     def kept_until_at(self) -> int:
-        """Return until when the share is listed. If upkeep has not noticed its end yet, the days count from now."""
+        """When the share stops being listed. Counted from now if maintenance hasn't detected its end yet."""
         return (self.ended_at or now()) + KEPT_US
 
 
@@ -73,9 +74,9 @@ def of(person: Person, live: Iterable[Received]) -> list[Ended]:
 
 
 def watch(shares: Any, *, ended_at: int | None = None) -> None:
-    """Begin to watch the shares that match an SQL condition, because they now reach their receivers' devices.
+    """Start watching the shares that match an SQL condition, as they now sync to recipients' devices.
 
-    This copies into each `ShareName` what the apps need in order to recognize the share after its end.
+    Each `ShareName` gets a copy of the data that apps need to recognise the share after it ends.
     """
     root = Entry.alias()
     query = (
@@ -94,9 +95,10 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
 
 
 def watch_older() -> None:
-    """Watch the accepted shares of a database or backup from before names were watched.
+    """Start watching the accepted shares in a database or backup that predates watched names.
 
-    They begin as REMOVED, so that nobody is told of a share that ended long ago. Upkeep revives those that are live.
+    They start as REMOVED, so that no one is notified about a share that ended long ago. Maintenance then reactivates
+    the ones that are still live.
     """
     is_its_name = (ShareName.email == Share.email) & (ShareName.entry_id == Share.entry)
     is_watched = fn.EXISTS(ShareName.select(ShareName.name).where(is_its_name, _IS_WATCHED))
@@ -104,7 +106,7 @@ def watch_older() -> None:
 
 
 def remove(email: str, owner_email: str, name: str = "") -> None:
-    """Stop listing the ended share of this name, or without a name all shares of this owner."""
+    """Stop listing the ended share called `name`, or all of this owner's ended shares if `name` is ""."""
     which = _of_owner(email, owner_folder(owner_email))
     if name:
         which &= ShareName.name == name
@@ -112,10 +114,10 @@ def remove(email: str, owner_email: str, name: str = "") -> None:
 
 
 def follow(account_id: str, old_email: str, new_email: str) -> None:
-    """Watch the shares that an account has given or received under its new address.
+    """Watch the shares that an account has sent or received under its new email address.
 
-    The names under the old address get no tombstone while their share exists. The apps then move that folder to the
-    new address, instead of keeping it as an ended share.
+    Names under the old address don't get a tombstone if their share still exists. That way, apps move the folder to the
+    new address instead of keeping it as an ended share.
     """
     its_share = Share.select(Share.share_id).where(
         Share.account == account_id, Share.email == ShareName.email, Share.entry == ShareName.entry_id
@@ -128,9 +130,9 @@ def follow(account_id: str, old_email: str, new_email: str) -> None:
 
 
 def outdated(after: str, limit: int) -> tuple[list[str], str]:
-    """Look at a page of `limit` receivers, whose addresses sort behind `after`.
+    """Check a page of up to `limit` recipients whose addresses sort after `after`.
 
-    Return the addresses for which `update` has work, and the `after` of the next page, which is "" at the end.
+    Return the addresses that need an `update`, and the `after` value for the next page ("" after the last page).
     """
     emails = _receivers(after, limit)
     with_work = [email for email in emails if any(_changes(email))]
@@ -139,9 +141,10 @@ def outdated(after: str, limit: int) -> tuple[list[str], str]:
 
 
 def update(email: str) -> None:
-    """Record which of a receiver's shares have ended, have resumed, or have been listed for long enough.
+    """Record which of a recipient's shares have ended, have resumed or should no longer be listed.
 
-    Only a receiver with an access key is told of an end, because without one no device has a copy to lose.
+    Only recipients with an access key are notified that a share has ended, because without one no device has a copy to
+    lose.
     """
     has_access_key = AccessKey.select().join(Account).where(Account.email == email).exists()
     for share, ended_at in list(_changes(email)):
@@ -152,7 +155,7 @@ def update(email: str) -> None:
 
 
 def _changes(email: str) -> Iterator[tuple[Ended, int | None]]:
-    """Yield each of a receiver's watched names whose `ended_at` is outdated, with the value that it should have."""
+    """Yield each of a recipient's watched names whose `ended_at` is out of date, with the correct value."""
     for share, is_live in _with_liveness(email, stamps.accepted(email, now())):
         was_live = share.ended_at is None
         if is_live:
@@ -165,7 +168,7 @@ def _changes(email: str) -> Iterator[tuple[Ended, int | None]]:
 
 
 def _with_liveness(email: str, live: Iterable[Received]) -> list[tuple[Ended, bool]]:
-    """Return all watched names of a receiver, each with whether it belongs to one of the `live` shares."""
+    """Return each of a recipient's watched names, paired with whether its share is in `live`."""
     live_keys = {(share.owner, share.entry_id) for share in live}
     return [(name, (name.owner, name.entry_id) in live_keys) for name in _watched(email)]
 

@@ -1,4 +1,4 @@
-"""Define the tables of shares, of their names, and of the consent that people give to them."""
+"""Database tables for shares, share names and recipient consent."""
 
 from __future__ import annotations
 
@@ -16,34 +16,36 @@ class Share(Table):
     account_id: str
     entry_id: str
 
-    # The receiver also uses this ID as a token to open the share.
+    # Also the token that the recipient uses to open the share.
     share_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
 
     # The owner of the entry.
     account = ForeignKeyField(Account, on_delete="CASCADE")
 
-    # The address of the receiver, as `core.accounts.otp` normalizes it. The receiver may have no account yet.
+    # The recipient's email address, normalised by `core.accounts.otp`. The recipient may not have an account yet.
     email = TextField()
     permission = TextField(constraints=[Check("permission IN ('read', 'write')")])
     created_at = BigIntegerField()
 
-    # When the share expires. It is null if the share does not expire.
+    # When the share expires, or null if it never does.
     until_at = BigIntegerField(null=True)
 
-    # The share's name in the receiver's paths. A ShareName reserves it.
+    # The share's name in the recipient's paths, reserved by a `ShareName` row.
     name = TextField(default="")
 
-    # An operator has suspended the share after a restore. It gives no access until it is resumed.
+    # Whether an admin suspended the share after a restore. A suspended share grants no access until it's resumed.
     is_suspended = BooleanField(default=False)
 
-    # The receiver's answer, which is one of the values in `core.sharing.consent`.
+    # The recipient's response: one of the values in `core.sharing.consent`.
     consent = TextField(default=ACCEPTED)
 
-    # The invitation link by which the receiver joined, which may have ended. It is "" if the owner named the receiver.
+    # The invitation link that the recipient joined through, which may no longer be active. "" if the owner added the
+    # recipient directly.
     link_id = TextField(default="")
 
-    # A rewind has hidden the versions that the shared file had lost by then, see `shared_versions.hide_older`.
+    # When a rewind last hid the shared file's previous versions. Versions replaced before then are hidden. See
+    # `shared_versions.hide_older`.
     versions_since_at = BigIntegerField(default=0)
 
     class Meta:
@@ -56,15 +58,15 @@ class Share(Table):
 
 
 class Contact(Table):
-    """A person's consent to the shares of another, who may not have an account yet."""
+    """A user's response to the shares of another person, who may not have an account yet."""
 
-    # The person who has answered.
+    # The recipient who responded.
     email = TextField()
 
-    # The owner whose shares the answer is about.
+    # The owner whose shares the response applies to.
     other_email = TextField(index=True)
 
-    # The answer is ACCEPTED or BLOCKED. A person who has not answered has no row.
+    # ACCEPTED or BLOCKED. There's no row if the recipient hasn't responded.
     consent = TextField()
 
     class Meta:
@@ -73,27 +75,27 @@ class Contact(Table):
 
 
 class ShareName(Table):
-    """A name in the paths of a person's shares. It outlives share, entry and owner, so it has no foreign keys."""
+    """A name in a recipient's share paths. It outlives the share, entry and owner, so it has no foreign keys."""
 
-    # The address of the receiver.
+    # The recipient's email address.
     email = TextField()
 
-    # A share has the path FOLDER/OWNER/NAME. These three columns are OWNER, the shared entry, and NAME. One further row
-    # for each receiver reserves FOLDER as its name, and has "" as owner and as entry.
+    # A share's path is FOLDER/OWNER/NAME. These three columns store OWNER, the shared entry's ID and NAME. Each
+    # recipient has one extra row that reserves FOLDER as its name, with "" as the owner and entry.
     owner = TextField()
     entry_id = TextField()
     name = TextField()
 
-    # The name as `core.files.paths.loose_key` simplifies it, because clients also find a name by that.
+    # The name normalised by `core.files.paths.loose_key`, because clients can also look up a name in that form.
     loose_key = TextField()
 
-    # When upkeep next checks whether a share still has this name.
+    # When maintenance will next check whether a share still uses this name.
     check_at = BigIntegerField(index=True)
 
-    # No share had this name at the last check, and none has taken it since.
+    # True if no share used this name at the last check, and none has taken it since.
     is_unused = BooleanField(default=False)
 
-    # With the columns below, `ended_shares` lists a share after its end.
+    # `ended_shares` uses the columns below to list a share after it has ended.
 
     # The `Entry.entry_number` of the shared entry, and of its owner's root folder. Both are 0 until the share is
     # accepted.
@@ -101,7 +103,7 @@ class ShareName(Table):
     owner_number = BigIntegerField(default=0)
     is_folder = BooleanField(default=False)
 
-    # When upkeep first found no live share with this name. It becomes 0 when the share is no longer listed.
+    # When maintenance first found no live share with this name. Set to 0 once the share is no longer listed.
     ended_at = BigIntegerField(null=True)
 
     class Meta:

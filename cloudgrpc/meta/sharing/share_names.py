@@ -1,7 +1,7 @@
-"""Name shares, so that the path OWNER/NAME of one share never leads to another.
+"""Assign names to shares, so that one share's OWNER/NAME path never leads to a different share.
 
-A share keeps its name for life, also if its entry is renamed. Afterwards the name stays reserved for that entry for
-half a year or more. The same holds for the folder in which WebDAV lists a person's shares.
+A share keeps its name for its whole lifetime, even if its entry is renamed. After the share ends, the name stays
+reserved for that entry for at least half a year. The same applies to the folder in which WebDAV lists a user's shares.
 """
 
 from __future__ import annotations
@@ -30,17 +30,17 @@ RESERVED_US = 180 * DAY_US
 
 
 def owner_folder(owner_email: str) -> str:
-    """Return the name of the folder with one owner's shares."""
+    """Return the name of the folder that contains one owner's shares."""
     return name_key(owner_email).replace("/", "_")
 
 
 def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
-    """Return the name under which `email` finds an entry: the one that it had before, or else a free one.
+    """Reserve and return the recipient's name for an entry: its earlier name if it had one, or a free one.
 
-    The caller has locked the owner's drive.
+    The caller must have locked the owner's drive.
 
-    `wanted` is the name to try first. The row with "" as owner and entry reserves the name of the folder that holds all
-    shares of `email`, and is created with the first of them.
+    `wanted` is the name to try first. The recipient's first share also creates a row with "" as the owner and entry,
+    which reserves the name of the folder containing all their shares.
     """
     if not _renewed(email, "", ""):
         _insert(email, "", "", _free_folder_name(email, avoids_trash=True))
@@ -53,27 +53,27 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
 
 
 def count(owner_email: str) -> int:
-    """Return how many names the shares of one owner reserve, also those that have ended."""
+    """Return how many names are reserved for an owner's shares, including shares that have ended."""
     return int(ShareName.select().where(ShareName.owner == owner_folder(owner_email)).count())
 
 
 def folder_name(email: str) -> str:
-    """Return the name of the folder with a person's shares, or "" if nothing was shared with them lately."""
+    """Return the name of a recipient's shares folder, or "" if nothing was shared with them recently."""
     row = _name(email, owner="", entry_id="")
     return row[0] if row else ""
 
 
 def give_up_folder_name(email: str) -> None:
-    """Let the folder with a person's shares take another name, because the person wants this one."""
+    """Rename a recipient's shares folder, because they want to use its current name for something else."""
     ShareName.update(name=_free_folder_name(email, avoids_trash=True, also=folder_name(email))).where(
         _is(email, "", "")
     ).execute()
 
 
 def follow(account_id: str, before: str, email: str) -> None:
-    """Let the names follow an account to its new address, after its shares have moved.
+    """Move share names to an account's new email address. Call this after moving its shares.
 
-    The names of its own shares stay reserved at the old address, which somebody else may take.
+    The names of the shares it owns stay reserved under the old address, which someone else could take over.
     """
     forget(email)
     ShareName.update(email=email).where(ShareName.email == before).execute()
@@ -83,15 +83,15 @@ def follow(account_id: str, before: str, email: str) -> None:
 
 
 def forget(email: str) -> None:
-    """Free the names of all shares that an address received."""
+    """Release the names of all shares that an email address has received."""
     ShareName.delete().where(ShareName.email == email).execute()
 
 
 def expire(limit: int) -> int:
-    """Check up to `limit` names that are due, and return how many were checked.
+    """Check up to `limit` names that are due, release unused ones, and return how many were checked.
 
-    A name is freed if it had no share at two checks in a row, which lie RESERVED_US apart. A row without `entry_id` is
-    the folder with all of a person's shares, and is in use while they have any.
+    A name is released if it has no share at two consecutive checks, which are `RESERVED_US` apart. A row with no
+    `entry_id` is the recipient's shares folder, which is in use as long as they have any shares.
     """
     due = _due(confirmed_now(), limit)
     for email, owner, entry_id in due:
@@ -103,14 +103,14 @@ def expire(limit: int) -> int:
         if is_unused:
             is_freed = ShareName.delete().where(is_due & ShareName.is_unused).execute()
             if is_freed and not entry_id and not Account.select().where(Account.email == email).exists():
-                # Otherwise shares with invented addresses would leave contacts without bound.
+                # Otherwise, sharing with made-up addresses would make the contacts table grow without limit.
                 Contact.delete().where(Contact.other_email == email, Contact.consent == ACCEPTED).execute()
         ShareName.update(is_unused=is_unused, check_at=now() + RESERVED_US).where(is_due).execute()
     return len(due)
 
 
 def replace_controls() -> None:
-    """Do for shares what `names.replace_controls` does for entries."""
+    """Replace control characters in share names, as `names.replace_controls` does for entries."""
     for share_id, email, owner_email, entry_id, old_name in rows(_with_owners(Share.name)):
         if without_controls(old_name) != old_name:
             ShareName.delete().where(_is(email, owner_folder(owner_email), entry_id)).execute()
@@ -119,9 +119,10 @@ def replace_controls() -> None:
 
 
 def name_older_shares() -> None:
-    """Store the names that version 0.2 computed for each listing, after a migration or the restore of its backup.
+    """Store the share names that version 0.2 computed on every listing.
 
-    That version numbered only the shares that it listed, in the order of their creation.
+    This runs after a migration, or after restoring a backup made by that version. Version 0.2 numbered only the shares
+    that it listed, in creation order.
     """
     query = _with_owners(Entry.name, Share.until_at, Account.root_id).switch(Share).join(Entry).where(Share.name == "")
     unnamed = rows(query)
@@ -142,7 +143,7 @@ def name_older_shares() -> None:
 
 
 def _give_exactly(email: str, owner: str, entry_id: str, wanted: str, given: set[tuple[str, str, str]]) -> str:
-    """Unlike `reserve`, allow names that differ only in the kind of spaces."""
+    """Reserve a name like `reserve`, but allow names that differ only in the type of space character."""
     name = _unique(wanted, lambda name: (email, owner, name) in given)
     given.add((email, owner, name))
     _insert(email, owner, entry_id, name)
@@ -150,9 +151,10 @@ def _give_exactly(email: str, owner: str, entry_id: str, wanted: str, given: set
 
 
 def _free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
-    """Return a name for the folder with a person's shares that no entry of their root folder has, and is not `also`.
+    """Return a name for a recipient's shares folder that isn't used in their root folder and isn't `also`.
 
-    With `avoids_trash`, deleted entries count too, because a program may still sync to the path of one.
+    With `avoids_trash`, the names of deleted entries are avoided too, because an app may still be syncing to one of
+    those paths.
     """
     root_id = Account.select(Account.root_id).where(Account.email == email).scalar()
 
@@ -168,12 +170,13 @@ def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
 
 
 def _renewed(email: str, owner: str, entry_id: str) -> str:
-    """Return the reserved name, or "" if there is none. Clear its mark as unused, so that `expire` does not free it."""
+    """Return the reserved name, or "" if there is none. Mark it as in use so that `expire` keeps it."""
     row = _name(email, owner, entry_id)
     if row is None:
         return ""
     name, is_unused = row
-    # Only an unused name is written to. Owners who share with one person would otherwise wait for each other.
+    # Only write to the row if it's marked unused. Otherwise, owners who share with the same person would block each
+    # other.
     if is_unused and not ShareName.update(is_unused=False).where(_is(email, owner, entry_id)).execute():
         return ""
     return str(name)

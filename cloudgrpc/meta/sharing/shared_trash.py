@@ -1,4 +1,4 @@
-"""Find what a person deleted in other people's drives. It lies in the owner's trash, and the person may restore it."""
+"""Find items a user deleted from other people's drives. They're in the owner's trash, but the user can restore them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Origin:
-    """The folder that something was deleted from: `names` lead to it from the nearest folder that is still there."""
+    """The folder an item was deleted from. `names` is the path to it from the nearest folder that still exists."""
 
     nearest: Reached
     names: tuple[str, ...] = ()
@@ -29,7 +29,7 @@ class Origin:
 
 
 def deleted_by(person: Person) -> Any:
-    """Return the condition for the entries that the person moved to the trash of others."""
+    """Return the SQL condition for entries that the person moved to other people's trash."""
     # The last two conditions must be written exactly as in the partial index.
     return (Entry.deleted_by == person.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
 
@@ -39,10 +39,10 @@ def owner_ids(person: Person) -> list[str]:
 
 
 def origin(person: Person, folder_id: str) -> Origin | None:
-    """Return the folder that the person deleted something from, or None if they may no longer change it.
+    """Return the folder that the person deleted an item from, or None if they can no longer edit it.
 
-    A folder that they deleted afterwards still counts. The search then continues at the folder from which that one was
-    deleted, and collects the names on the way, until it reaches a live folder.
+    The folder still counts if they later deleted it too. In that case, the search moves on to the folder it was deleted
+    from, collecting names along the way until it reaches a live folder.
     """
     names: tuple[str, ...] = ()
     for _ in range(tree.MAX_STEPS):

@@ -1,9 +1,10 @@
-"""Hide from the members of a share the versions of a file that were replaced before it was shared with them.
+"""Hide file versions from share members if those versions were replaced before the file was shared with them.
 
-An owner may remove something from a document and then share it. Its older versions must not give that away.
+An owner might remove something from a document and then share it, and the previous versions must not reveal what was
+removed.
 
-For one share, a file counts as shared from the later of two moments: when the share was given, and when the file, or a
-folder that contains it, was moved below the shared entry. `Entry.entered_at` records the latter.
+For a given share, a file counts as shared from the later of two times: when the share was created, and when the file
+(or a folder containing it) was moved into the shared entry. `Entry.entered_at` records the second time.
 """
 
 from __future__ import annotations
@@ -26,15 +27,15 @@ if TYPE_CHECKING:
 
 
 def first_number(person: Person, file: Reached) -> int:
-    """Return the lowest number of a version that the person may see. It is 0 for the owner, who sees all."""
+    """Return the lowest version number that the person can see, or 0 for the owner, who can see them all."""
     if file.is_own:
         return 0
     moment = now()
-    # These are the IDs of the entries from the top of the owner's drive down to the file.
+    # The entry IDs from the root of the owner's drive down to the file.
     path_ids = file.path_ids
     entered_at = dict(_entered(path_ids))
 
-    # The person may have several shares along this path. The one that has included the file for longest counts.
+    # The person may have several shares along this path. Use the one that has included the file the longest.
     shared_since = []
     for shared_id, given_at in _given(person.email, moment, path_ids):
         ids_below_share = path_ids[path_ids.index(shared_id) + 1 :]
@@ -44,9 +45,9 @@ def first_number(person: Person, file: Reached) -> int:
 
 
 def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
-    """Record that an entry is moving from the folder `from_id` into the folder `to`, if that lies in a share.
+    """Update `Entry.entered_at` when an entry moves from folder `from_id` into `to`, if `to` is in a share.
 
-    It sets `Entry.entered_at`. The members of the shares above do not see the versions that were replaced before then.
+    Members of the enclosing shares can't see versions that were replaced before that time.
     """
     if from_id == to.entry_id:
         return
@@ -55,8 +56,8 @@ def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
         return
     old_path_ids = [folder_id for folder_id, _ in tree.way_from_top(from_id or "")]
     if set(shared_above_target) <= set(old_path_ids):
-        # The same members had access before, so the move hides nothing more. It must reveal nothing either, so the
-        # entry takes over the moments of the folders that it leaves.
+        # The same members already had access, so the move hides nothing new. It mustn't reveal anything either, so the
+        # entry inherits the latest timestamp of the folders it's leaving.
         entered_at = max(moment for _, moment in _entered([entry_id, *old_path_ids]))
     else:
         entered_at = now()
@@ -64,17 +65,17 @@ def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
 
 
 def has_entered_since(file_id: str, moment: int) -> bool:
-    """Return whether a file, or a folder with it, was moved below a shared entry since a moment."""
+    """Return whether a file, or a folder containing it, has been moved into a share since the given time."""
     way = [entry_id for entry_id, _ in tree.way_from_top(file_id)]
     return any(entered_at >= moment for _, entered_at in _entered(way))
 
 
 def hide_older(file_id: str) -> None:
-    """Keep from all members the versions of a file other than its newest."""
+    """Hide a file's previous versions from all share members."""
     moment = now()
     prepared.update_row(Entry.entry_id, file_id, entered_at=moment)
 
-    # `entered_at` counts only for the shares of folders above the file.
+    # `entered_at` only affects shares of the file's ancestor folders, not shares of the file itself.
     if _shared([file_id]):
         Share.update(versions_since_at=moment).where(Share.entry == file_id).execute()
 
@@ -86,7 +87,7 @@ def _entered(ids: Sequence[str]) -> Any:
 
 @prepared.rows(tuple[str, int])
 def _given(email: str, moment: int, ids: Sequence[str]) -> Any:
-    """Return those of these entries that are shared with a person, each with the moment from which its share counts."""
+    """Select the entries in `ids` that are shared with `email`, each with the time its share counts from."""
     is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
     since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
     return Share.select(Share.entry, since_at).where(Share.entry.in_(ids), Share.email == email, is_active)
@@ -94,7 +95,7 @@ def _given(email: str, moment: int, ids: Sequence[str]) -> Any:
 
 @prepared.rows(str)
 def _shared(ids: Sequence[str]) -> Any:
-    """Return the IDs of those of these entries that are shared with anybody."""
+    """Select the entries in `ids` that are shared with anyone."""
     return Share.select(Share.entry).where(Share.entry.in_(ids)).distinct()
 
 

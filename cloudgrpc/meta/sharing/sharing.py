@@ -1,4 +1,4 @@
-"""Create, list and end shares. `tree.reach` checks at each access what a share allows."""
+"""Create, list and remove shares. Permissions are enforced by `tree.reach` on every access."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person, Reached
     from cloudgrpc.meta.sharing.ended_shares import Ended
 
-# A place is the creation time and the ID of the last share on a page. The next page begins after it.
+# A pagination cursor: the creation time and ID of the last share on a page. The next page starts after it.
 Place = tuple[int, str]
 
 MAX_BLOCKED = 10_000
@@ -48,39 +48,39 @@ MAX_BLOCKED = 10_000
 
 @dataclass(frozen=True)
 class Terms:
-    """The permission that a share gives, and its end in microseconds since 1970."""
+    """A share's permission, and its expiry time in microseconds since 1970."""
 
-    # The permission is "read" or "write".
+    # "read" or "write".
     permission: str
-    # This is None if the share does not expire.
+    # None if the share never expires.
     until_at: int | None
 
 
 @dataclass(frozen=True)
 class WithMe:
-    """A share as it appears to the person who received it."""
+    """A share as its recipient sees it."""
 
     share_id: str
     entry_id: str
     name: str
     is_folder: bool
-    # For a folder, this is the size of all files below it.
+    # For a folder, the total size of all files inside it.
     size_bytes: int
     owner_email: str
     terms: Terms
     created_at: int
-    # This name appears in the person's paths. Unlike `name`, it is unique for the owner, and never changes.
+    # The name used in the recipient's paths. Unlike `name`, it's unique per owner and never changes.
     share_name: str
     is_waiting: bool = False
 
 
 @dataclass(frozen=True)
 class Mine:
-    """A share as it appears to the person who gave it."""
+    """A share as its owner sees it."""
 
     share_id: str
     entry_id: str
-    # The path is "" while the entry is in the trash.
+    # "" while the entry is in the trash.
     path: str
     is_folder: bool
     email: str
@@ -111,11 +111,11 @@ class _ShareRow:
 
 
 def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
-    """Share an entry and everything below it with somebody, or change and resume a share. Return the share's ID.
+    """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
-    `notify`: tell them about a new share by mail.
+    With `notify`, email the recipient if the share is new.
 
-    Raises: Missing, OwnerOnly, InvalidField for the root folder and for an end in the past, TooManyShares.
+    Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares.
     """
     entry = _to_share(person, entry_id, terms)
     share_id, is_new = give(person, entry, email, terms)
@@ -125,9 +125,10 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
 
 
 def share_with_all(person: Person, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
-    """Share an entry with all addresses, or with none if one fails.
+    """Share an entry with every address, or with none of them if any fails.
 
-    With `notify`, each new receiver gets a mail. Return those who got none because the person's daily limit is reached.
+    With `notify`, email each new recipient. Return the recipients who weren't emailed because the sender reached their
+    daily limit.
     """
     entry = _to_share(person, entry_id, terms)
     new = [email for email in emails if give(person, entry, email, terms)[1]]
@@ -135,9 +136,11 @@ def share_with_all(person: Person, entry_id: str, emails: Sequence[str], terms: 
 
 
 def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: str = "") -> tuple[str, bool]:
-    """Create or change a share in the person's locked drive. Return its ID, and whether it is new.
+    """Create or update a share, and return its ID and whether it's new. The owner's drive must be locked.
 
-    `link_id`: the invitation link that caused it. Raises: TooManyShares.
+    `link_id` is the invitation link that the recipient used, if any.
+
+    Raises: TooManyShares.
     """
     is_it = (Share.entry == entry.entry_id) & (Share.email == email)
     for expired in records(_ShareRow, _shares().where(is_it & (Share.until_at <= now()))):
@@ -159,18 +162,18 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
             link_id=link_id,
         )
     else:
-        # Once the owner has named a person, that person is no stranger, whichever link they use later.
+        # Once the owner has added someone directly, they never count as a visitor, even if they use a link later.
         if existing.link_id:
             Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
         if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
             return share_id, False
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
-        # The record keeps a restored backup from bringing back the earlier terms.
+        # Record a revocation so that restoring a backup doesn't bring back the old terms.
         revocations.note(Kind.SHARE, share_id)
-    # An accepted share reaches the receiver's sync apps, so it needs a tombstone when it ends.
+    # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
     ended_shares.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
-    # An owner who names a person also accepts that person's shares, unless the owner has blocked them.
+    # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.
     if not link_id and contacts.consent(entry.owner_email, email) == WAITING:
         contacts.set_consent(entry.owner_email, email, ACCEPTED)
     event = (kinds.ShareChanged if existing else kinds.Shared)(
@@ -192,7 +195,7 @@ def unshare(person: Person, share_id: str) -> str:
     """
     found = Share.get_or_none(Share.share_id == share_id)
     if found is not None:
-        # Without this lock, an upload could check the share before it ends and still commit afterwards.
+        # Without this lock, an upload could check the share just before it's removed and still commit afterwards.
         tree.lock([found.account_id])
         if found.account_id != person.account_id:
             left = find_with_me(person, share_id)
@@ -203,7 +206,7 @@ def unshare(person: Person, share_id: str) -> str:
 
 
 def unshare_with(person: Person, entry_id: str, email: str) -> None:
-    """End the share of the person's own entry with the address `email`. Raises: ShareUnknown."""
+    """Stop sharing one of the person's own entries with `email`. Raises: ShareUnknown."""
     tree.lock([person.account_id])
     is_it = (Share.entry == entry_id) & (Share.email == email) & (Share.account == person.account_id)
     if not _end(person, is_it):
@@ -221,7 +224,7 @@ def answer(person: Person, owner_email: str, verb: str) -> str | None:
     theirs = contacts.shares_from(person.email, owner_email)
     before = contacts.consent(person.email, owner_email)
     waiting = theirs & (Share.consent == WAITING)
-    # Accepting again succeeds, because a client may have lost the first reply.
+    # Accepting is idempotent, because the client may not have received the first response.
     is_repeated = (verb, before) == ("accept", ACCEPTED)
     if verb in {"accept", "decline"} and not is_repeated and not Share.select().where(waiting).exists():
         raise ShareUnknown(what=f"A pending share from {owner_email}")
@@ -238,7 +241,7 @@ def answer(person: Person, owner_email: str, verb: str) -> str | None:
         contacts.set_consent(person.email, owner_email, BLOCKED)
     elif verb == "accept" or (verb, before) == ("unblock", BLOCKED):
         contacts.set_consent(person.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
-    # The record keeps a restored backup from undoing a block, or the end of one.
+    # Record a revocation so that restoring a backup doesn't undo a block or an unblock.
     if (contacts.consent(person.email, owner_email) == BLOCKED) != (before == BLOCKED):
         revocations.note(Kind.BLOCK_LIST, person.account_id)
     return owner_id if has_removed_shares else None
@@ -249,16 +252,16 @@ def ended(person: Person) -> list[Ended]:
 
 
 def remove_ended(person: Person, owner_email: str, name: str) -> None:
-    """Let the person's devices delete their copy of an ended share, if they still keep it."""
+    """Remove an ended share's tombstone, if there is one, so the person's devices delete their copies."""
     if (share_names.owner_folder(owner_email), name) in {(one.owner, one.name) for one in ended(person)}:
         ended_shares.remove(person.email, owner_email, name)
 
 
 def with_me(person: Person, after: Place | None, limit: int, consent: str = "") -> tuple[list[WithMe], Place | None]:
-    """Return a page of the shares that the person received, the newest first, and the `after` of the next page.
+    """Return a page of the shares the person has received, newest first, and the next page's cursor.
 
-    The latter is None at the end. A page may be short, because entries in the trash and shares of closed or
-    disabled accounts are left out. `consent` selects the accepted or the waiting shares, and "" both.
+    The cursor is None on the last page. A page may be short, because it omits entries in the trash and shares from
+    closed or disabled accounts. `consent` selects accepted or pending shares; pass "" for both.
     """
     if tree.is_confined(person):
         return [], None
@@ -280,11 +283,11 @@ def find_with_me(person: Person, share_id: str) -> WithMe:
 
 
 def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tuple[list[Mine], Place | None]:
-    """Return a page of the shares that the person gave, the newest first, and the `after` of the next page.
+    """Return a page of the shares the person owns, newest first, and the next page's cursor.
 
-    The latter is None at the end. `entry_id` selects the shares of one entry, and "" selects all.
+    The cursor is None on the last page. `entry_id` selects the shares of one entry; pass "" for all shares.
 
-    Raises: Missing or OwnerOnly if the entry does not belong to the person.
+    Raises: Missing or OwnerOnly if the entry doesn't belong to the person.
     """
     wanted = (Share.account == person.account_id) & _is_active()
     if entry_id:
@@ -307,12 +310,12 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
 
 
 def end_expired(limit: int) -> int:
-    """Delete up to `limit` expired shares. Return their number."""
+    """Delete up to `limit` expired shares, and return how many were deleted."""
     return sum(_expire(row) for row in _due(confirmed_now(), limit))
 
 
 def has_members(entry: Reached) -> bool:
-    """Return whether an entry is shared with somebody, also by a folder above it."""
+    """Return whether an entry is shared with anyone, either directly or through an ancestor folder."""
     return not entry.is_own or bool(Share.select().where(Share.entry.in_(entry.path_ids), _is_active()).exists())
 
 
@@ -326,16 +329,16 @@ def _to_share(person: Person, entry_id: str, terms: Terms) -> Reached:
 
 
 def _notify(person: Person, entry: Reached, email: str) -> bool:
-    """Queue a mail about a new share. Return False if the person has caused too many today.
+    """Queue an email about a new share. Return False if the sender has reached their daily limit.
 
-    The daily number of mails depends on the sender's seniority: whether the account has storage, is old, or has paid. A
-    receiver who has blocked the sender gets no mail, and the result does not reveal that.
+    The limit depends on the sender's seniority: whether the account has storage, how old it is and whether it has paid.
+    A recipient who has blocked the sender isn't emailed, and the return value doesn't reveal this.
     """
     earned = mail_budget.seniority(person.email) or WITHOUT_STORAGE
     if not earned.share_mails or rate_limits.take([per_day(f"share mails of {person.account_id}", earned.share_mails)]):
         return False
     if (consent := contacts.consent(email, person.email)) != BLOCKED:
-        # The name is left out for strangers, who could use it to send a message of their own.
+        # Omit the entry's name for unknown senders, who could use it to send a message of their own.
         name = entry.name if earned.is_established or consent == ACCEPTED else ""
         notices.add(email, Shared(owner=person.email, name=name), None if earned.is_established else Rank.STRANGER)
     return True
@@ -380,17 +383,17 @@ def _with_me(person: Person, consent: str = "") -> Any:
 
 
 def _page(query: Any, after: Place | None, limit: int) -> Any:
-    """Sort and limit a query. It returns one row more than `limit`, which shows whether there is another page."""
+    """Sort and paginate a query. Fetch one row more than `limit`, to detect whether there's another page."""
     if after is not None:
         made_at, share_id = after
-        # `created_at <= made_at` is redundant, but only with it can the database use an index.
+        # `created_at <= made_at` is redundant, but the database can't use an index without it.
         behind = (Share.created_at <= made_at) & ((Share.created_at < made_at) | (Share.share_id < share_id))
         query = query.where(behind)
     return query.order_by(Share.created_at.desc(), Share.share_id.desc()).limit(limit + 1)
 
 
 def _next_place(found: list[_ShareRow], limit: int, count: int) -> Place | None:
-    """Return the `after` of the next page if this one has the first `count` rows, or None if no rows follow."""
+    """Return the cursor for the page after the first `count` rows, or None if there are no more rows."""
     if len(found) <= min(limit, count):
         return None
     return found[count - 1].created_at, found[count - 1].share_id
@@ -412,10 +415,10 @@ def _view(row: _ShareRow) -> WithMe:
 
 
 def _end(person: Person, which: Any) -> bool:
-    """End the unexpired shares that match the condition `which`. Return False if there is none.
+    """Delete the unexpired shares that match `which`, and return whether there were any.
 
-    `person` is the owner or the receiver. Each end is recorded as a revocation, so that a restored backup does not
-    bring the share back.
+    `person` is the owner or the recipient. Each deletion is recorded as a revocation, so that restoring a backup
+    doesn't bring the share back.
     """
     found = records(_ShareRow, _shares().where(which & _is_active()))
     deleted = [row for row in found if Share.delete().where(Share.share_id == row.share_id).execute()]
@@ -427,7 +430,10 @@ def _end(person: Person, which: Any) -> bool:
 
 
 def _check_count(entry: Reached) -> None:
-    """Check that the owner may give one more share. Raises: TooManyShares, also after very many that have ended."""
+    """Check that the owner can create another share.
+
+    Raises: TooManyShares, which can also be caused by a very large number of ended shares.
+    """
     limit = quota.limit_of(entry.owner_id, items.SHARES)
     is_full = Share.select().where(Share.account == entry.owner_id).count() >= limit
     if is_full or share_names.count(entry.owner_email) >= 2 * limit:
@@ -435,7 +441,7 @@ def _check_count(entry: Reached) -> None:
 
 
 def _expire(row: _ShareRow) -> bool:
-    """Delete an expired share. Return False if it was ended or extended in the meantime."""
+    """Delete an expired share. Return False if it has been removed or extended in the meantime."""
     if not Share.delete().where((Share.share_id == row.share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
     expired = kinds.ShareExpired(path=tree.visible_path(row.entry_id), entry_id=row.entry_id, email=row.email)

@@ -1,1 +1,1 @@
-"""Store the metadata of uploads, from their beginning to their commit."""
+"""Store upload metadata, from the start of an upload to its commit."""

@@ -1,4 +1,4 @@
-"""Check that a running transfer is still allowed: by its session, access key or link, and by its share."""
+"""Check that a transfer in progress is still allowed by its session, access key or link, and by its share."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 
 
 def check_person(person: Person, *, is_upload: bool = False) -> Person:
-    """Check that a running transfer's link, access key or session is still valid. Return the person as they are now.
+    """Check that a transfer's link, access key or session is still valid, and return the refreshed person.
 
-    For a link's visitor, `is_upload` says whether the link must allow uploading or reading.
+    For a visitor using a link, `is_upload` says whether the link must allow uploads or downloads.
 
-    Raises: SessionEnded, AccountDisabled, LinkEnded, and what `key_holders.find` raises.
+    Raises: SessionEnded, AccountDisabled, LinkEnded, and the same errors as `key_holders.find`.
     """
     if isinstance(person, Guest):
         visits.check_still_open(person, is_upload=is_upload)
@@ -35,9 +35,11 @@ def check_person(person: Person, *, is_upload: bool = False) -> Person:
 
 
 def check_download(person: Person, file: File) -> None:
-    """Check that the person may still read a file. Raises: Missing, and as `check_person` and `gate.admit`.
+    """Check that the person can still read a file.
 
-    An owner's download outlasts a move to the trash.
+    An owner's download continues even if the file is moved to the trash.
+
+    Raises: Missing, and the same errors as `check_person` and `gate.admit`.
     """
     current = check_person(person)
     has_whole_drive = isinstance(current, Caller) and not tree.is_confined(current)
@@ -48,7 +50,10 @@ def check_download(person: Person, file: File) -> None:
 
 
 def check_upload(person: Person, parent_id: str) -> None:
-    """Check that the person may still write there. Raises: UploadEnded, ReadOnlyShare, as `check_person`."""
+    """Check that the person can still write to the upload's target.
+
+    Raises: UploadEnded, ReadOnlyShare, and the same errors as `check_person`.
+    """
     person = check_person(person, is_upload=True)
     try:
         tree.reach(person, parent_id).check_writable()

@@ -1,7 +1,7 @@
-"""Begin uploads, by whichever protocol they come. A single file is a list of one.
+"""Begin uploads for all protocols. A single file is handled as a batch of one.
 
-Each upload of a list succeeds or fails alone. `_admit` has the rules that can refuse one, the ledger then reserves
-quota for those that are left, and `_open` writes their rows together.
+Each upload in a batch succeeds or fails independently. `_admit` applies the rules that can reject an upload, the quota
+ledger reserves space for the remaining ones, and `_open` writes their rows in bulk.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Opened:
 
 @dataclass(frozen=True)
 class _Admitted:
-    """An upload that lacks only its quota."""
+    """An upload that has passed validation, and only needs its quota reserved."""
 
     upload: PlannedUpload
     target: Target
@@ -64,10 +64,10 @@ class _Admitted:
 
 
 def begin_all(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) -> list[Answer | Opened | CloudError]:
-    """Reserve quota and open the uploads, each with its own data key. Return the result or the error of each one.
+    """Reserve quota and open the uploads, each with its own data key. Return a result or an error for each.
 
-    If an upload with the same request_id was already committed, the result is its reply. An open one is an earlier
-    attempt whose connection broke, and the new upload replaces it.
+    If an upload with the same request_id has already been committed, its response is returned. If that upload is still
+    open, it's an earlier attempt that lost its connection, and the new upload replaces it.
 
     Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
     QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems.
@@ -83,7 +83,7 @@ def begin_all(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) ->
 def begin(
     upload_id: str, request: UploadRequest, planned: Sequence[Planned], lease_us: int, limits: Limits
 ) -> Answer | Opened:
-    """Call `begin_all` for one upload, and raise its error."""
+    """Call `begin_all` for a single upload, and raise the error if it fails."""
     (begun,) = begin_all([PlannedUpload(upload_id, request, planned)], lease_us, limits)
     if isinstance(begun, CloudError):
         raise begun
@@ -91,21 +91,22 @@ def begin(
 
 
 def lock_drives(requests: Sequence[UploadRequest]) -> list[CloudError | None]:
-    """Lock the drives that the uploads go to. Return Missing for an upload whose folder cannot be reached, else None.
+    """Lock the uploads' target drives. For each upload, return None, or Missing if its folder is inaccessible.
 
-    Such an upload must fail even if the folder can be reached a moment later, because its drive is not locked.
+    An upload with an inaccessible folder must fail even if the folder becomes accessible a moment later, because its
+    drive isn't locked.
     """
     targets = Targets()
     found = [attempt(targets.reach, request.person, request.parent_id) for request in requests]
-    # All at once, because two lists that locked their drives one after another could deadlock.
+    # Lock all the drives in one call, because two batches that locked them one at a time could deadlock.
     tree.lock(one.owner_id for one in found if not isinstance(one, CloudError))
     return [one if isinstance(one, CloudError) else None for one in found]
 
 
 def look_back(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], UploadRow | None]:
-    """Return a function that gives the earlier upload with the sender and the request_id of one of these requests.
+    """Return a function that finds a request's earlier upload, matching on the uploader and request_id.
 
-    It raises RequestIdReused if the earlier upload had another name, size or folder.
+    The function raises RequestIdReused if the earlier upload had a different name, size or folder.
     """
     found = {
         (actor_id, row.request_id): row
@@ -124,9 +125,10 @@ def look_back(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], Up
 
 
 def claim_for(request: UploadRequest, target: Target, keep: int) -> quota.Claim:
-    """Return what an upload needs of the quota, if a file may have `keep` versions.
+    """Return the quota claim for an upload, given that a file can have `keep` versions.
 
-    Its credit is the size of the old versions that its commit will push out, and reduces what must be free now.
+    The claim's credit is the size of the previous versions that the commit will prune. It reduces the free space needed
+    now.
     """
     freed_bytes = target.freed_bytes(request.person, keep)
     credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
@@ -137,17 +139,17 @@ def claim_for(request: UploadRequest, target: Target, keep: int) -> quota.Claim:
 
 
 def credited_id(target: Target, granted: quota.Claim) -> str | None:
-    """Return the file on whose old versions a reservation counts, if any."""
+    """Return the ID of the file whose previous versions provide the reservation's credit, if any."""
     return target.existing_id if granted.credit_bytes and not granted.has_credit_ended else None
 
 
 def _begin_round(
     wanted: Sequence[PlannedUpload], targets: Targets, lease_us: int, limits: Limits
 ) -> dict[str, Answer | Opened | CloudError]:
-    """Begin uploads that do not depend on each other, and return the result or the error of each by its ID.
+    """Begin a group of independent uploads, and return their results or errors by upload ID.
 
-    Three stages can refuse an upload: the rules of `_admit`, the drive's limits on the number of items, and the quota
-    of bytes. An upload that was committed before gets its earlier reply.
+    An upload can be rejected at three stages: the rules in `_admit`, the drive's item limits and the storage quota. An
+    upload that has already been committed gets its original response.
     """
     earlier_of = look_back([one.request for one in wanted])
     key_of = cache(sealing.wrapped_of)
@@ -190,11 +192,11 @@ def _admit(
     earlier_of: Callable[[UploadRequest], UploadRow | None],
     key_of: Callable[[str], str],
 ) -> _Admitted | Answer:
-    """Apply every rule but the quota to one upload. What this writes stays even if the upload is refused.
+    """Check an upload against every rule except the quota. Any writes persist even if it's rejected.
 
-    `earlier_of` finds an earlier upload with the same request_id. If that was committed, this returns its reply. If it
-    is still open, its connection broke, and it is abandoned. `key_of` gives an account's wrapped key, under which the
-    upload gets a new data key.
+    `earlier_of` finds an earlier upload with the same request_id. If that upload was committed, its response is
+    returned. If it's still open, it has lost its connection and is aborted. `key_of` returns an account's wrapped key,
+    which is used to wrap the upload's new data key.
     """
     request = upload.request
     earlier = earlier_of(request)
@@ -218,10 +220,10 @@ def _admit(
 
 
 def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -> Opened:
-    """Write the row of an upload whose quota is reserved, and record its first chunks before they are sent.
+    """Insert an upload whose quota is reserved, and record its first chunks before they're sent.
 
-    `claim` is the reservation as it was granted. While the upload is open, `entry_id` is the file on whose old versions
-    its credit counts. `key_id` and `shell_id` name the sending device.
+    `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions provide
+    its credit. `key_id` and `shell_id` identify the uploading device.
     """
     upload = admitted.upload
     request = admitted.upload.request

@@ -1,7 +1,8 @@
-"""Commit uploads, by whichever protocol they came. A single file is a list of one.
+"""Commit uploads for all protocols. A single file is handled as a batch of one.
 
-Each upload of a list succeeds or fails alone. `_check` has the rules that can refuse one, and writes nothing.
-`_add_version` writes the rows of those that passed together. `_conclude` does what follows from a new version.
+Each upload in a batch succeeds or fails independently. `_check` applies the rules that can reject an upload, without
+writing anything. `_add_version` writes the rows for the accepted uploads in bulk, and `_conclude` does the follow-up
+work for each new version.
 """
 
 from __future__ import annotations
@@ -54,29 +55,29 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Sent:
-    """An upload whose chunks are all on nodes."""
+    """An upload whose chunks have all been stored on nodes."""
 
     upload_id: str
-    # These are the last chunks, whose receipts are not recorded yet. Most files have only one.
+    # The final chunks, whose acknowledgements haven't been recorded yet. Most files have only one.
     stored: Sequence[Stored]
     digest: str
-    # Each chunk needs this many receipts.
+    # The number of acknowledgements that each chunk needs.
     quorum: int
-    # Unless this is None, it replaces the value from the beginning of the upload.
+    # If not None, overrides the value given when the upload began.
     expected_version: int | None = None
-    # `saves.Writing` explains this flag.
+    # See `saves.Writing`.
     is_placeholder: bool = False
-    # This is "" if the gateway has not computed the checksums.
+    # "" if the gateway hasn't computed the checksums.
     checksums: str = ""
-    # If the gateway has not computed the digest, this says who reported it.
+    # Who reported the digest, if the gateway didn't compute it.
     claimed_by: str = ""
-    # If nothing was sent, these are the chunks of an existing version. `deduplication` explains that.
+    # The chunks of an existing version, if no data was sent. See `deduplication`.
     shared: Sequence[Stored] = ()
 
 
 @dataclass(slots=True)
 class OpenUpload:
-    """An open upload and its sender."""
+    """An open upload and its uploader."""
 
     upload_id: str
     owner_id: str
@@ -86,7 +87,7 @@ class OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
-    # This is None if the credit has ended.
+    # None if the credit no longer applies.
     credited_id: str | None
     link_id: str
     key_id: str
@@ -99,16 +100,16 @@ class OpenUpload:
     created_at: int
     wrapped_key: str
     owners_key: str
-    # This field and the following ones describe the person who uploads.
+    # The fields from here on describe the uploader.
     account_id: str
     email: str
     root_id: str
     disabled_at: int | None
     disabled_reason: str
-    # One of the sender's devices was refused a file of this name.
+    # Whether a file with this name was previously rejected from one of the uploader's devices.
     was_missing: bool
     key: KeyScope | None = None
-    # A commit does not use this field.
+    # Not used when committing.
     stored_request_id: str = ""
 
     @property
@@ -128,7 +129,7 @@ class OpenUpload:
 
 @dataclass(slots=True)
 class _ChunkRow:
-    """A chunk of an open upload, with one of its receipts."""
+    """A chunk of an open upload, joined with one of its acknowledgements."""
 
     upload_id: str
     position: int
@@ -141,7 +142,7 @@ class _ChunkRow:
 
 @dataclass(frozen=True)
 class _Checked:
-    """An upload that only the limits on items can still refuse."""
+    """An upload that has passed every check except the item limits."""
 
     upload: OpenUpload
     target: Target
@@ -156,9 +157,9 @@ class _Checked:
 
 
 def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
-    """Make each upload its file's newest version, in order. Return the reply or the error of each one.
+    """Commit each upload, in order, as its file's newest version. Return a response or an error for each.
 
-    `keep` is the number of versions that a file may have, including the new one. An upload that fails stays as it was.
+    `keep` is the maximum number of versions per file, including the new one. An upload that fails is left unchanged.
 
     Errors: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
     ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField,
@@ -201,18 +202,18 @@ def commit(
     checksums: str = "",
     claimed_by: str = "",
 ) -> Answer:
-    """Call `commit_all` for one upload, and raise its error.
+    """Call `commit_all` for a single upload, and raise the error if it fails.
 
-    `keep`: how many versions the file may have, including the new one.
-    `checksums`: the SHA-1 and MD5 for WebDAV clients, or "" if they are not computed yet.
-    `claimed_by`: the account or access key that reported `digest`, or "" if the gateway computed it.
+    `keep` is the maximum number of versions per file, including the new one. `checksums` has the SHA-1 and MD5 for
+    WebDAV clients, or is "" if they haven't been computed yet. `claimed_by` is the account or access key that reported
+    `digest`, or "" if the gateway computed it.
     """
     sent = Sent(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
     return only(commit_all([sent], keep))
 
 
 def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) -> OpenUpload:
-    """Check that the upload is open and its sender still admitted, and confine it to what its access key opens."""
+    """Check that the upload is open and its uploader is still authorised, and apply its access key's scope."""
     if upload is None:
         raise UploadEnded
     check_enabled(upload.disabled_at, upload.disabled_reason)
@@ -224,13 +225,14 @@ def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) 
 
 
 def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
-    """Return each upload's chunks in order, or None if there is a gap. Receipts of removed nodes are left out.
+    """Return each upload's chunks in order, or None for an upload with a gap.
 
-    Chunks with too few copies are noted for repair.
+    Acknowledgements from removed nodes are ignored, and chunks with too few copies are flagged for repair.
     """
     recorded = _chunks([one.upload_id for one in sent])
 
-    # A receipt is either recorded already, or arrives with the commit. One query looks up the nodes of all of them.
+    # Acknowledgements are either already recorded or arrive with the commit. Look up the nodes for both kinds in one
+    # query.
     holder_ids = {row.node_id for row in recorded if row.node_id}
     for upload in sent:
         for chunk in upload.stored:
@@ -259,10 +261,11 @@ def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
 def _in_order(
     recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[Stored], nodes: set[str]
 ) -> list[Stored] | None:
-    """Return an upload's chunks by position, or None if a position is missing or a chunk was replaced.
+    """Return an upload's chunks in order, or None if a position is missing or a chunk was replaced.
 
-    `recorded` has the rows of each position, one for each receipt. `stored` are the last chunks, whose receipts arrive
-    with the commit and take the place of their rows. Receipts count only from `nodes`, which still exist.
+    `recorded` maps each position to its rows, one per acknowledgement. `stored` has the final chunks, whose
+    acknowledgements arrive with the commit and override their rows. Only acknowledgements from `nodes`, the nodes that
+    still exist, are counted.
     """
     last = {chunk.chunk_id: chunk for chunk in stored}
     chunks = []
@@ -277,19 +280,19 @@ def _in_order(
         if not nodes.issuperset(chunk.node_ids):
             chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
         chunks.append(chunk)
-    # A chunk that is left over has been replaced by another attempt.
+    # Any leftover chunk was replaced by another attempt.
     return None if last else chunks
 
 
 def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targets: Targets, keep: int) -> _Checked:
-    """Apply the rules that can refuse one upload at its commit, and encrypt its digest and checksums. Write nothing.
+    """Validate an upload for commit, and encrypt its digest and checksums. Don't write anything.
 
-    The target, the access and the expected version are checked again, because they may have changed during the upload.
-    `chunks` is None if one is missing. `keep` is how many versions a file may have.
+    The target, permissions and expected version are checked again, because they may have changed during the upload.
+    `chunks` is None if a chunk is missing. `keep` is the maximum number of versions per file.
     """
     if upload.link_id:
         name = drops.admit(upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes)
-        # The owner is not the author of a file that a visitor sends.
+        # Don't record the owner as the author of a file that a visitor uploaded.
         upload = replace(upload, name=name, email="")
     if upload.link_target:
         Attributes(link_target=upload.link_target).check_content(upload.size_bytes, sent.digest)
@@ -298,13 +301,13 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
-    # The reservation counted on old versions that this commit would push out (its credit). They may be gone by now.
+    # The reservation relied on this commit pruning previous versions (its credit), but they may already be gone.
     is_overdrawn = upload.credit_bytes > 0 and quota.check_credit(
         replace(upload.claim, file_id=target.existing_id), target.freed_bytes(upload, keep)
     )
-    # A deduplicated upload has sent nothing, and uses the chunks of an existing version.
+    # A deduplicated upload sends no data, and reuses the chunks of an existing version.
     chunks = sent.shared or chunks
-    # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
+    # The caller has stored every chunk, so a missing one means that the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
         raise UploadEnded
     if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
@@ -327,10 +330,10 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
 
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
-    """Count the new files and versions that fit, and return the errors of the other uploads by their IDs.
+    """Count the new files and versions that fit, and return errors for the other uploads by upload ID.
 
-    This applies the drive's limits on the number of items, not on bytes. An upload with a credit pushes out an old
-    version, which the limit on versions allows for.
+    This enforces the drive's item limits, not its storage quota. An upload with a credit prunes a previous version, and
+    the version limit takes that into account.
     """
     additions = [
         quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id), one.upload.account_id)
@@ -349,10 +352,11 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
 
 
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
-    """Store checked uploads as new versions, and return their replies by upload ID. None of them can be refused now.
+    """Store validated uploads as new versions, and return their responses by upload ID.
 
-    The rows are inserted in batches, and the reserved quota becomes used. Each version is then joined with the earlier
-    steps of an editor's save, gets its event, and pushes out the versions beyond `keep`.
+    No upload can be rejected at this point. The rows are inserted in bulk, and the reserved quota is converted to used
+    quota. Each version is then merged with the earlier steps of an editor's save, its event is recorded, and versions
+    beyond `keep` are pruned.
     """
     moment = now()
     sizes = Counter[str]()
@@ -374,7 +378,7 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
             _report(one, answers[one.upload.upload_id])
     for one in checked:
         _conclude(one, answers[one.upload.upload_id], keep)
-    # Overdrafts are settled only after all uploads have pushed out their old versions.
+    # Only settle overdrafts after every upload has pruned its previous versions.
     for one in checked:
         if one.is_overdrawn:
             auto_free.make_way(one.upload.owner_id, answers[one.upload.upload_id].file_id)
@@ -396,9 +400,9 @@ def _stored_file(upload: OpenUpload) -> devices.StoredFile:
 
 
 def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
-    """Write the rows of a new version, and return the file's ID and the version's number.
+    """Write the rows for a new version, and return the file ID and version number.
 
-    The inserts are held back, so no query here may rely on them.
+    The inserts are deferred, so queries here must not depend on them.
     """
     upload = checked.upload
     target = checked.target
@@ -434,11 +438,11 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
 
 
 def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[[str], bool]) -> Answer:
-    """Join the new version with the earlier steps of an editor's save, and return the upload's reply.
+    """Merge the new version with the earlier steps of an editor's save, and return the upload's response.
 
-    The version may become that of a document which has just left this name, so the file's ID and the number can change.
-    `has_vacated` says whether an access key has lately moved or deleted any file. Most new files are no step of a save,
-    and cost no query here.
+    The version may be reassigned to a document that had this name until just now, so the file ID and version number can
+    change. `has_vacated` returns whether an access key has recently moved or deleted any file. Most new files aren't
+    part of a multi-step save, and don't need a query here.
     """
     upload = checked.upload
     is_step = checked.writing.is_placeholder or (
@@ -450,9 +454,9 @@ def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[
 
 
 def _report(checked: _Checked, answer: Answer) -> None:
-    """Mark the upload as committed, with its reply for a repeated request, and record its event.
+    """Mark the upload as committed, save its response for retries, and record its event.
 
-    An upload through a link gets its event in `_conclude` instead.
+    For an upload through a link, `_conclude` records the event instead.
     """
     upload = checked.upload
     target = checked.target
@@ -465,9 +469,9 @@ def _report(checked: _Checked, answer: Answer) -> None:
 
 
 def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
-    """Count a file that came through a link and tell the owner, or else prune the file's versions to `keep`.
+    """Count an upload through a link and notify the owner. For other uploads, prune versions to `keep`.
 
-    An upload through a link always creates a new file, so it has nothing to prune.
+    An upload through a link always creates a new file, so there's nothing to prune.
     """
     upload = checked.upload
     path = checked.target.owner_path
@@ -490,7 +494,7 @@ def _mode(upload: OpenUpload, target: Target) -> tuple[int | None, bool]:
 
 
 def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: int) -> tuple[str, int]:
-    """Point the file at its new version, and create it if it is new. Return its ID and the version's number."""
+    """Point the file at its new version, creating the file if needed. Return its ID and the version number."""
     if target.existing_id is not None:
         number = queries.next_number(target.existing_id)
         update = SetVersion(upload, upload.owner_id, target.existing_id, version_id, VersionCause.UPLOAD)
@@ -514,7 +518,7 @@ def _add_chunks(chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> No
 
 @prepared.rows(OpenUpload)
 def _open(ids: Sequence[str], moment: int) -> Any:
-    """Lock and return those of the uploads that are open and whose lease has not expired, each with its sender."""
+    """Lock and select the given uploads that are open and have an unexpired lease, with their uploaders."""
     return locked(
         Upload.select(
             Upload.upload_id,
@@ -550,16 +554,17 @@ def _open(ids: Sequence[str], moment: int) -> Any:
         )
         .join(Account, on=(Account.account_id == Upload.actor_id))
         .where(Upload.upload_id.in_(ids), Upload.state == "open", Upload.lease_until_at > moment),
-        # Only the upload is locked. The sender's account is a drive, too, and would be locked out of order.
+        # Lock only the upload. The uploader's account row is also a drive, so locking it would break the lock order.
         only=Upload,
     )
 
 
 @prepared.rows(tuple[str, int, int | None])
 def _nodes(ids: Sequence[str]) -> Any:
-    """Return those of some nodes that exist. None of them can be removed until the transaction ends.
+    """Select the given nodes that still exist, and prevent their removal until the transaction ends.
 
-    Each row also says whether its copies count, and how many a chunk needs, which saves uploads a statement.
+    Each row also says whether copies on that node count, and how many copies a chunk needs. This saves one query when
+    committing.
     """
     counts = Node.is_online & Node.draining_at.is_null() & Node.distrusted_at.is_null()
     expected = Cluster.select(fn.MAX(Cluster.copies_expected))

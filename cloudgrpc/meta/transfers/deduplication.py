@@ -1,6 +1,6 @@
-"""Commit an upload without its bytes if the sender's own drive has the content already.
+"""Commit an upload without transferring any data, if the uploader's own drive already has the content.
 
-Such an upload begins and commits like any other, but its version shares the chunks and the data key of an existing one.
+The upload begins and commits like any other, but its version shares the chunks and data key of an existing version.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
-# This many versions with a file's size and time are compared, and as many with its size alone. The number is limited,
-# because each digest must be decrypted.
+# The maximum number of versions to compare that match a file's size and modification time, and again that match only
+# its size. A limit is needed because each digest has to be decrypted.
 MAX_COMPARED = 100
 
 
@@ -37,12 +37,12 @@ class Wanted:
 
     size_bytes: int
     modified_ns: int | None = None
-    # The digest "" stands for any content of this size.
+    # "" matches any content of this size.
     digest: str = ""
 
 
 def find(person: Person, wanted: Sequence[Wanted]) -> list[str]:
-    """Return for each content the ID of a version that the person can copy it from, or ""."""
+    """For each item, return the ID of a version that the person can copy the content from, or ""."""
     holders = Holders(person)
     return [
         next((its.version_id for its in _alike(holders, one) if _is_source(holders, its, one.digest)), "")
@@ -51,14 +51,14 @@ def find(person: Person, wanted: Sequence[Wanted]) -> list[str]:
 
 
 def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, limits: Limits) -> Answer | None:
-    """Store the content of a version that `find` returned. Return None if the bytes must be sent after all.
+    """Commit an upload using a version returned by `find`. Return None if the data has to be sent after all.
 
-    Raises: the errors of `beginning.begin_all` and `committing.commit_all`.
+    Raises: the same errors as `beginning.begin_all` and `committing.commit_all`.
     """
     person = request.person
     if request.link_id or not tree.reach(person, request.parent_id, "Folder").is_own:
         return None
-    # The lock ensures that nobody deletes the source meanwhile.
+    # The lock stops the source from being deleted in the meantime.
     tree.lock([person.account_id])
     holders = Holders(person)
     source = holders.by_id([version_id]).get(version_id)
@@ -68,9 +68,10 @@ def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, 
     begun = beginning.begin(upload_id, request, [], lease_us, limits)
     if isinstance(begun, Answer):
         return begun
-    # The shared chunks are encrypted with the source's data key, which replaces the upload's new one.
+    # The shared chunks are encrypted with the source's data key, so use that instead of the upload's new key.
     update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
-    # No chunk was sent, so no receipts are needed. A digest that was only claimed for the source stays a claim.
+    # No chunks were sent, so no acknowledgements are needed. If the source's digest was only reported by a client, the
+    # copy's is marked that way too.
     sent = committing.Sent(
         upload_id,
         stored=[],
@@ -90,7 +91,10 @@ def _alike(holders: Holders, wanted: Wanted) -> Iterator[Holder]:
 
 
 def _is_source(holders: Holders, holder: Holder, digest: str) -> bool:
-    """Return whether a copy is as good as an upload. People upload a file again to replace one that cannot be read."""
+    """Return whether copying this version is as good as uploading the file.
+
+    Unreadable versions don't qualify, because people upload a file again to replace one that can't be read.
+    """
     if holder.is_unreachable or (sealing.seals_new() and not holder.wrapped_key):
         return False
     known = holders.digest(holder)

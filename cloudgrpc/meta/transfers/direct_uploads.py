@@ -1,4 +1,4 @@
-"""Record the chunks that a client has sent to nodes itself. It may report the same chunk more than once."""
+"""Record chunks that a client has sent directly to nodes. The client may report the same chunk more than once."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 def unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
-    """Return the positions of those chunks that have no receipts yet. Raises: UploadEnded if one is not planned."""
+    """Return the positions of the given chunks that haven't been acknowledged yet, by chunk ID.
+
+    Raises: UploadEnded if a chunk wasn't planned for this upload.
+    """
     positions = {}
     for chunk_id in chunk_ids:
         its_upload_id, position, length = _chunk(chunk_id) or ("", 0, None)
@@ -29,7 +32,7 @@ def unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
 
 
 def record_receipts(upload_id: str, stored: Sequence[Stored], lease_us: int) -> None:
-    """Record chunks and renew the lease. A chunk that is already recorded stays as it is. Raises: UploadEnded."""
+    """Record new chunks and renew the lease, leaving recorded chunks unchanged. Raises: UploadEnded."""
     # Renewing the lease also locks the upload's row.
     uploads.receive(upload_id, [], [], lease_us)
     new = unrecorded(upload_id, [one.chunk_id for one in stored])

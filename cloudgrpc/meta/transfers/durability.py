@@ -1,7 +1,8 @@
-"""Find the versions that would survive the loss of the server, so that a device may delete its own copies of them.
+"""Find the versions that would survive losing the server, so that a device can delete its local copies.
 
-A version needs two things for that. Its chunks must be fully replicated, with a copy on another machine than the
-server. And the backup and change log on another machine must contain it, because chunks without metadata are useless.
+A version must meet two conditions. Its chunks must be fully replicated, with a copy on a different machine from the
+server. It must also be included in the backup and change log on another machine, because chunks are useless without
+their metadata.
 """
 
 from __future__ import annotations
@@ -20,16 +21,17 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# A row gets its time before its transaction commits. So a backup may lack rows that are up to this much older than it.
+# A row is timestamped before its transaction commits, so a backup may be missing rows up to this much older than the
+# backup itself.
 COMMIT_US = MINUTE_US
 
 
 @dataclass(frozen=True)
 class Requirement:
-    """What a durable version needs.
+    """The requirements for a version to be durable.
 
-    Each chunk has `copies` good copies on trusted online nodes. `remote_node_ids` are the online nodes on other
-    machines than the server. One of them must hold each chunk, and one of them the backup.
+    Each chunk must have `copies` good copies on trusted online nodes. `remote_node_ids` lists the online nodes that
+    aren't on the server's machine. Each chunk must be stored on one of these nodes, and so must the backup.
     """
 
     copies: int
@@ -37,7 +39,7 @@ class Requirement:
 
 
 def durable(version_ids: Sequence[str], required: Requirement) -> set[str]:
-    """Return those of the versions that have all their copies, and that a recovery from the nodes brings back."""
+    """Return the given versions that are fully replicated and could be recovered from the nodes."""
     backed_up_before = _backed_up_at(required.remote_node_ids) - COMMIT_US
     query = (
         Version.select(Version.version_id)
@@ -53,7 +55,7 @@ def durable(version_ids: Sequence[str], required: Requirement) -> set[str]:
 
 
 def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
-    """Return a subquery for those extents of the outer query's version that might not survive the server."""
+    """Return a subquery for the outer version's extents that might not survive losing the server."""
     good_copies = (
         Copy.select(fn.COUNT(Copy.node))
         .join(Node)
@@ -63,7 +65,8 @@ def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
     lacks_copies = fn.COALESCE(good_copies, 0) < required.copies
     lacks_remote_copy = fn.COALESCE(remote_copies, 0) == 0
 
-    # Encrypting an old version replaces its chunks, and the backup knows only the chunks of its own time.
+    # Encrypting an old version replaces its chunks, and a backup only knows about the chunks that existed when it was
+    # made.
     is_newer_than_backup = Chunk.created_at >= backed_up_before
 
     is_endangered = is_newer_than_backup | lacks_copies | lacks_remote_copy
@@ -72,11 +75,11 @@ def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
 
 
 def _backed_up_at(remote_node_ids: Sequence[str]) -> int:
-    """Return the moment up to which the nodes have every change, or 0 if a restore would need this machine."""
+    """Return the time up to which the nodes have every change, or 0 if a restore would need this machine."""
     series = node_backups.series()
     if not series.base or series.base.failure or not series.is_elsewhere:
         return 0
-    # A moment in the future was dated by a wrong clock, so it does not say which versions the nodes know.
+    # A future timestamp came from a wrong clock, so it doesn't tell us which versions the nodes know about.
     if series.made_at > series.read_at or series.node_ids.isdisjoint(remote_node_ids):
         return 0
     return series.made_at

@@ -1,6 +1,7 @@
-"""End the open uploads and WebDAV locks of those who may no longer write where they began them.
+"""Abort the open uploads and release the WebDAV locks of users who have lost write access to the target.
 
-Access ends in many ways: with a share, link, key or account, or because a folder moved. So the present state decides.
+Access can be lost in many ways: a share, link, key or account can be removed, or a folder can be moved. So this module
+checks the current state rather than handling each cause.
 """
 
 from __future__ import annotations
@@ -43,12 +44,13 @@ class _Guest:
 
 
 def drives(after: str, limit: int) -> tuple[list[str], str]:
-    """Examine up to `limit` drives after the ID `after`. Return those for `end`, and the next `after` ("" at the end).
+    """Return the drives that need `end`, and the next page's `after` value ("" after the last page).
 
-    There are none while the time is in doubt, because a wrong clock lets shares, links and keys seem expired.
+    This checks up to `limit` drives whose IDs sort after `after`, looking for uploads or locks whose holder has lost
+    write access. Uploads that the owner started in a session are never checked.
 
-    Those are the drives with an upload or lock whose holder has lost the permission to write. An upload that the owner
-    began in a session is never examined.
+    No drives are returned while the system time is unconfirmed, because a wrong clock can make shares, links and keys
+    look expired.
     """
     used = {
         *_drives_with_uploads(after, limit),
@@ -61,8 +63,8 @@ def drives(after: str, limit: int) -> tuple[list[str], str]:
 
 
 def end(owner_id: str) -> None:
-    """End the lapsed uploads and locks in one drive, which frees the quota that the uploads reserved."""
-    # The clock is checked here, because its last check may be a whole round old, and the owner is waiting.
+    """Abort a drive's lapsed uploads, freeing their reserved quota, and release its lapsed locks."""
+    # Check the clock here, because the last check may be a whole maintenance run old, and the owner is waiting.
     if not is_confirmed():
         return
     tree.lock([owner_id])
@@ -73,7 +75,7 @@ def end(owner_id: str) -> None:
 
 
 def explain(request: UploadRequest) -> None:
-    """Raise the reason why an upload has ended, if its link, key or share no longer allows writing."""
+    """Raise an error saying why an upload was aborted, if its link, key or share no longer allows writing."""
     person = request.person
     _sender(person.account_id, tree.key_id_of(person), request.link_id)
     with suppress(Missing):
@@ -94,9 +96,9 @@ def _may_write(actor_id: str, key_id: str, link_id: str, parent_id: str) -> bool
 
 
 def _sender(actor_id: str, key_id: str, link_id: str) -> Person | None:
-    """Return an upload's sender as they are now, or None if their account is closed or disabled.
+    """Return the uploader's current state, or None if their account is closed or disabled.
 
-    This raises if the sender's link or access key has ended, or if the link no longer takes uploads.
+    Raise an error if their link or access key is no longer valid, or if the link no longer accepts uploads.
     """
     if link_id:
         link = visits.find_by_id(link_id)
@@ -107,7 +109,7 @@ def _sender(actor_id: str, key_id: str, link_id: str) -> Person | None:
 
 
 def _locks(owner_id: str) -> list[str]:
-    """Return the tokens of other people's locks in a drive that lie outside all shares which they may still write."""
+    """Return the tokens of other users' locks in a drive that are outside every share they can still edit."""
 
     @cache
     def shared_paths(holder_id: str) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""Define the tables of uploads, and of what devices have backed up."""
+"""Database tables for uploads, and for the files that devices have backed up."""
 
 from __future__ import annotations
 
@@ -17,65 +17,68 @@ from cloudgrpc.meta.models import Table
 
 
 class Upload(Table):
-    """An upload. After its end, the row is kept for some time with the reply, in case the client repeats the request.
+    """An upload. After it ends, the row and its response are kept for a while in case the client retries.
 
-    Only an open upload whose lease has not expired can receive chunks and be committed.
+    An upload can only receive chunks or be committed while it's open and its lease hasn't expired.
     """
 
     account_id: str
     upload_id = TextField(primary_key=True)
-    # This account owns the drive, and its quota is charged.
+    # The drive's owner, whose quota is charged.
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This account sends the file.
+    # The account that's uploading the file.
     actor_id = TextField(default="")
     # The target folder, or the file that gets a new version. It is not a foreign key, because the target may be deleted
     # during the upload. The commit then fails.
     parent_id = TextField()
     name = TextField()
     mime_type = TextField()
-    # The client announced this size. It is reserved in the quota while the upload is open.
+    # The size that the client declared. It's reserved in the quota while the upload is open.
     size_bytes = BigIntegerField()
-    # The client chooses this ID to make retries safe. It is unique for each `actor_id`.
+    # An ID chosen by the client to make retries safe. Unique per `actor_id`.
     request_id = TextField(null=True)
     state = TextField(constraints=[Check("state IN ('open', 'committed', 'abandoned')")])
     lease_until_at = BigIntegerField()
     created_at = BigIntegerField()
-    # The client may disconnect, and continue later.
+    # Whether the client can disconnect and resume later.
     is_resumable = BooleanField(default=False)
-    # The fingerprint lets the client recognise the local file that it was uploading.
+    # A value that lets the client recognise the local file it was uploading.
     fingerprint = TextField(default="")
-    # This is the header Upload-Metadata of tus, which the client gets back.
+    # The tus Upload-Metadata header, which is returned to the client.
     metadata = TextField(default="")
-    # This must be the file's newest version at the commit. With 0 no file may exist, and null accepts any.
+    # The version that must be the file's newest at commit time. 0 means that the file must not exist, and null accepts
+    # any version.
     expected_version = IntegerField(null=True)
-    # The commit sets this column and the next three, which are the reply.
+    # This column and the next three store the response, and are set on commit.
     entry_id = TextField(null=True)
     chunks_stored = IntegerField(default=0)
-    # The digest is encrypted in the same way as `Version.digest`.
+    # Encrypted in the same way as `Version.digest`.
     digest = TextField(default="")
     version = IntegerField(default=0)
-    # This is the wrapped data key. The commit copies it to `Version.wrapped_key`.
+    # The wrapped data key, copied to `Version.wrapped_key` on commit.
     wrapped_key = TextField(default="")
-    # The size of the old versions that its commit is expected to delete. While it counts, entry_id is their file.
+    # The size of the previous versions that the commit is expected to delete. While this credit applies, `entry_id` is
+    # the file they belong to.
     credit_bytes = BigIntegerField(default=0)
-    # This is set if a visitor sends the file through a public link. The actor is then the link's owner.
+    # Set if a visitor is uploading through a public link. The actor is then the link's owner.
     link_id = TextField(default="")
-    # This is set if the upload was begun with an access key.
+    # Set if the upload was started with an access key.
     key_id = TextField(default="")
-    # The session with which it was begun, if the shell or the library has opened that.
+    # The session that started the upload, if that session was opened by the shell or the library.
     shell_id = TextField(default="")
-    # The commit copies this column and the next three to `Version`.
+    # This column and the next three are copied to `Version` on commit.
     modified_ns = BigIntegerField(null=True)
     creation_s = BigIntegerField(null=True)
     mode = IntegerField(null=True)
     link_target = TextField(default="")
-    # With this flag, a content that the file already has makes no new version.
+    # If true, no new version is created when the content is unchanged.
     only_if_changed = BooleanField(default=False)
-    # Only an upload in parts has this column set. `UploadPart` describes its parts.
+    # Only set for multipart uploads, whose parts are stored in `UploadPart`.
     next_slot = IntegerField(null=True)
-    # An upload in parts reserves at least this much.
+    # The minimum quota that a multipart upload reserves.
     announced_bytes = BigIntegerField(default=0)
-    # At this size the upload's parts did not fit. From then on it reserves either as much, or nothing.
+    # The size at which the upload's parts exceeded the quota. From then on, the upload must reserve at least this much,
+    # or nothing at all.
     refused_bytes = BigIntegerField(default=0)
 
     class Meta:
@@ -91,11 +94,11 @@ class UploadChunk(Table):
     chunk_id = TextField(primary_key=True)
     upload = ForeignKeyField(Upload, on_delete="CASCADE")
     position = IntegerField()
-    # This is the length of the content before encryption. It is null until nodes have confirmed the chunk.
+    # The content length before encryption. Null until nodes have acknowledged the chunk.
     length = IntegerField(null=True)
-    # This is the XXH3-128 of the stored bytes, in hexadecimal.
+    # The XXH3-128 hash of the stored bytes, in hexadecimal.
     checksum = TextField(default="")
-    # Compression has saved this many bytes.
+    # The number of bytes saved by compression.
     saved_bytes = IntegerField(default=0)
 
     class Meta:
@@ -103,7 +106,7 @@ class UploadChunk(Table):
 
 
 class UploadPart(Table):
-    """A part of an open upload in parts. `core.transfers.multipart.Part` explains the columns."""
+    """A part of an open multipart upload. See `core.transfers.multipart.Part` for the columns."""
 
     upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
     first_slot = IntegerField()
@@ -119,13 +122,13 @@ class UploadPart(Table):
 
 
 class UploadTail(Table):
-    """A page of the bytes that follow the last whole chunk of an open upload. An upload's pages have no gaps."""
+    """A page of the data after an open upload's last full chunk. An upload's pages are contiguous."""
 
     upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
-    # The page begins at this offset in the file.
+    # The page's offset in the file.
     start_bytes = BigIntegerField()
     length = IntegerField()
-    # The content is in Base64, and is encrypted with the upload's data key if it has one.
+    # The Base64-encoded content, encrypted with the upload's data key if it has one.
     content = TextField()
 
     class Meta:
@@ -133,7 +136,7 @@ class UploadTail(Table):
 
 
 class Receipt(Table):
-    """A node's confirmation that a chunk of an open upload is safely on its disk."""
+    """A node's acknowledgement that a chunk of an open upload is safely on its disk."""
 
     chunk = ForeignKeyField(UploadChunk, on_delete="CASCADE")
     node_id = TextField()
@@ -143,15 +146,15 @@ class Receipt(Table):
 
 
 class Original(Table):
-    """A file of a device that was backed up. The row outlives the version, so that a deleted photo does not return."""
+    """A file backed up from a device. The row outlives the version, so that a deleted photo doesn't come back."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This is a keyed digest of the facts by which the device recognises the file.
+    # A keyed digest of the properties that the device uses to recognise the file.
     mark = TextField()
     size_bytes = BigIntegerField()
-    # This is a keyed digest of the digest of the file's content.
+    # A keyed digest of the file's content digest.
     digest = TextField()
-    # This version holds the file, or a smaller copy of it. The version may no longer exist.
+    # The version that stores the file, or a smaller copy of it. It may no longer exist.
     version_id = TextField()
     created_at = BigIntegerField()
 

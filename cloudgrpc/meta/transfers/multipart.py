@@ -1,9 +1,12 @@
-"""Record uploads whose parts have any size and order. `core.transfers.multipart` explains how they fit together.
+"""Store multipart uploads, whose parts can be any size and arrive in any order.
 
-Such an upload is a resumable one whose reservation grows with its parts. Its target may be unknown until the end. So
-`finish` begins an ordinary upload to the final target, hands it the chunks, and commits that one.
+See `core.transfers.multipart` for how the parts fit together.
 
-Clients choose the names of their uploads. Each access key has names of its own.
+A multipart upload is a resumable upload whose quota reservation grows as parts arrive. Its target may not be known
+until the end, so `finish` begins a regular upload to the final target, transfers the chunks to it and commits that
+instead.
+
+Clients choose the names of their uploads, and each access key has its own namespace.
 """
 
 from __future__ import annotations
@@ -43,46 +46,46 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import Answer
 
-# The part with this number receives the chunks that are put together from other parts.
+# The number of the special part that stores chunks assembled from other parts.
 JOINED = -1
 
 
 @dataclass(frozen=True)
 class Multipart:
-    """An upload with its whole parts, in order."""
+    """A multipart upload with its fully received parts, in order."""
 
     upload_id: str
     parent_id: str
-    # This is the name of the file.
+    # The file name.
     name: str
-    # This is 0 if the size of the file is unknown.
+    # 0 if the file size is unknown.
     announced_bytes: int
     parts: Sequence[Part]
-    # The answer is None until the upload is finished.
+    # None until the upload is finished.
     answer: Answer | None
     seal: Seal | None = field(repr=False, compare=False)
 
 
 @dataclass(frozen=True)
 class Layout:
-    """Where the chunks of the file are."""
+    """Where the data for each chunk of the final file is stored."""
 
     joined: Part
-    # This list has an item for each position. It is None for a chunk that must still be put together.
+    # One item per position: the stored chunk, or None if it still has to be assembled.
     ready: list[Piece | None]
-    # This list has an item for each position, too.
+    # One item per position: the byte ranges that make up the chunk.
     cuts: list[list[Cut]]
-    # The keys are slots.
+    # The stored chunks, by slot.
     pieces: dict[int, Piece]
 
 
 def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> None:
-    """Open an upload under the client's `name` for it, unless it is open already.
+    """Open an upload under the client's chosen `name`, unless it's already open.
 
-    An earlier upload of that name is replaced if it has finished, has expired or has lost its target.
+    An earlier upload with the same name is replaced if it has finished, expired or lost its target.
     `request.size_bytes` is 0 if the size is unknown.
 
-    Raises: as `beginning.begin`.
+    Raises: the same errors as `beginning.begin`.
     """
     request = replace(request, request_id=_request_id(name))
     named = _named(request.person, name)
@@ -111,17 +114,20 @@ def find(person: Person, name: str) -> Multipart:
 def begin_part(
     person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, keep: int
 ) -> tuple[Part, Piece | None]:
-    """Reserve quota and slots for a part, and return it with its lead. This ends a running try to send the same part.
+    """Reserve quota and slots for a part, and return the part and its lead.
 
-    A slot is the number under which the upload records a chunk until its position in the file is certain. The part's
-    offset is guessed from the other parts. If it lies inside a chunk, the lead is the last, incomplete chunk of the
-    part before, with whose bytes this part's first chunk begins. `keep` is how many versions a file may have.
+    This cancels any attempt to upload the same part that's still in progress.
+
+    A slot is the number that the upload stores a chunk under until its position in the file is known. The part's offset
+    is guessed from the other parts. If that offset falls inside a chunk, the lead is the previous part's last,
+    incomplete chunk, and this part's first chunk starts with those bytes. `keep` is the maximum number of versions per
+    file.
 
     Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
     """
     row = _lock(upload.upload_id)
     parts = _parts(row.upload_id)
-    # The sender has not noticed that `set_aside` dropped its earlier parts.
+    # The client hasn't noticed that `set_aside` dropped its earlier parts.
     if row.refused_bytes and number > 1 and not parts:
         raise UploadEnded
     running = [part for part in parts if part.number == number and not part.is_whole]
@@ -141,10 +147,10 @@ def begin_part(
 
 
 def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
-    """Drop all parts of an upload that does not fit into the quota, and free its reservation.
+    """Drop all the parts of an upload that exceeds the quota, and release its reservation.
 
-    The upload stays open, and remembers the size at which it was refused: its parts plus `refused_part_bytes`. Its next
-    part must reserve that much, so the client cannot send everything again until it would fit.
+    The upload stays open and records the size at which it was rejected: its parts plus `refused_part_bytes`. Its next
+    part must reserve that much, so the client can't resend everything until there's enough space.
 
     Raises: UploadEnded.
     """
@@ -164,15 +170,17 @@ def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
 
 
 def check_part(upload_id: str, part: Part) -> None:
-    """Check that no newer try has dropped a part. Raises: UploadEnded."""
+    """Check that a part hasn't been dropped by a newer attempt. Raises: UploadEnded."""
     if not UploadPart.select().where(_is_part(upload_id, part)).exists():
         raise UploadEnded
 
 
 def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep: int) -> None:
-    """Finish the attempt to send a part. If it arrived whole, it replaces the earlier part with its number.
+    """Finish an attempt to upload a part.
 
-    Otherwise the part itself is dropped. Raises: UploadEnded, also if a newer attempt has dropped this one.
+    A fully received part replaces any earlier part with the same number. An incomplete part is dropped.
+
+    Raises: UploadEnded, including when a newer attempt has dropped this one.
     """
     row = _lock(upload_id)
     parts = _parts(upload_id)
@@ -183,19 +191,20 @@ def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep
     else:
         dropped = [part]
     _drop(upload_id, dropped)
-    # If the part has just been dropped, this changes no row.
+    # If the part has just been dropped, this updates no rows.
     UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
     remaining = [other for other in parts if other not in dropped]
     _reserve(person, row, remaining, keep)
 
 
 def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
-    """Plan the chunks of the file that consists of these parts, and find those that are already stored.
+    """Plan the chunks of the file made from these parts, and find the ones that are already stored.
 
-    What an earlier call has put together is used again. Raises: UploadEnded, UploadBusy if a part has been replaced.
+    Chunks are recorded by slot, a number that's unique within the upload. A chunk that doesn't exactly match a stored
+    one has to be assembled from byte ranges of others, and is stored in the special `JOINED` part. Chunks assembled
+    after an earlier call are reused. A stored chunk is only usable if it has `quorum` copies.
 
-    Chunks are recorded by slot, a number that is unique in the upload. A chunk that no part has exactly must be put
-    together from cuts of others, and is stored in the special part JOINED. A chunk counts with `quorum` copies.
+    Raises: UploadEnded, UploadBusy if a part has been replaced.
     """
     row = _lock(upload.upload_id)
     present = _all_parts(row.upload_id)
@@ -203,12 +212,12 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     if not set(parts) <= set(present):
         raise UploadBusy
 
-    # The keys are slots, as in all dictionaries below.
+    # Keyed by slot, like all the dictionaries below.
     pieces: dict[int, Piece] = {}
     for part in parts:
         pieces |= _of_part(part, stored)
 
-    # The joined part is named after its sources, so that a repeated call finds it only if they are still the same.
+    # Name the assembled part after its source chunks, so that a retry only finds it if they haven't changed.
     name = ids_digest(piece.chunk_id for piece in pieces.values()).hex()
     joined = next((part for part in present if part.number == JOINED and part.name == name), None)
     if joined is None:
@@ -219,13 +228,14 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     pieces |= _of_part(joined, stored)
 
     usable = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
-    # A file of this size can be downloaded with tickets, which need uncompressed chunks. It can have compressed ones
-    # only if it was announced as shorter.
+    # A file this large can be downloaded with tickets, which require uncompressed chunks. It can only have compressed
+    # chunks if the client declared a smaller size.
     if joined.size_bytes > DIRECT_BYTES:
         for slot in _compressed(row.upload_id):
             usable.pop(slot, None)
 
-    # A chunk of the file is ready if an earlier call has put it together, or if a part has exactly its bytes.
+    # A chunk is ready if it was already assembled in an earlier attempt, or if a part has a chunk with exactly its
+    # bytes.
     arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
     ready = []
     for slot, chunk in zip(joined.slots, arranged, strict=True):
@@ -244,9 +254,10 @@ def finish(
     lease_us: int,
     limits: Limits,
 ) -> Answer:
-    """Make the parts the newest version of the requested file, and drop all others.
+    """Commit the given parts as the newest version of the requested file, and drop all other parts.
 
-    Raises: as `lay_out`, `beginning.begin` and `committing.commit`. UploadBusy if `content` covers other chunks.
+    Raises: the same errors as `lay_out`, `beginning.begin` and `committing.commit`. UploadBusy if `content` covers
+    different chunks.
     """
     owner_id = tree.reach(request.person, request.parent_id).owner_id
     tree.lock([owner_id, unused.owner_of(upload.upload_id).account_id])
@@ -255,13 +266,13 @@ def finish(
     chunks = [piece for piece in layout.ready if piece]
     if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
         raise UploadBusy
-    # An ordinary upload to the final target takes over the quota, the chunks, the data key and the request ID. With
-    # that ID, a client that repeats its request finds the reply.
+    # A regular upload to the final target takes over the quota, chunks, data key and request ID. The request ID lets a
+    # client that retries get the original response.
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(Upload.upload_id, row.upload_id, state="abandoned", request_id=None)
     final_id = new_id()
     beginning.begin(final_id, replace(request, size_bytes=layout.joined.size_bytes), [], lease_us, limits)
-    # The chunks are encrypted already, with a key that may be wrapped for another drive.
+    # The chunks are already encrypted, with a key that may be wrapped for a different drive.
     wrapped_key = row.wrapped_key and sealing.rewrapped(row.wrapped_key, row.owners_key, sealing.account_key(owner_id))
     prepared.update_row(
         Upload.upload_id, final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True
@@ -295,11 +306,13 @@ def _lock(upload_id: str) -> UploadRow:
 
 
 def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -> None:
-    """Make the upload's reservation fit these parts. Raises: QuotaExceeded, and as `find_target`.
+    """Resize the upload's quota reservation to fit these parts.
 
-    It is the largest of the announced size, the size at which the upload was once refused, and the size of the parts.
-    To grow, it is released and made again, because its credit must be computed again. The credit is the size of the old
-    versions beyond `keep` that the commit will push out.
+    The reservation is the largest of the declared size, the size at which the upload was previously rejected, and the
+    total size of the parts. To grow it, we release it and reserve again, because its credit has to be recalculated. The
+    credit is the size of the previous versions beyond `keep` that the commit will prune.
+
+    Raises: QuotaExceeded, and the same errors as `find_target`.
     """
     size_bytes = max(row.announced_bytes, row.refused_bytes, rules.held_bytes(parts))
     if size_bytes < row.size_bytes:
@@ -333,7 +346,7 @@ def _add(upload_id: str, part: Part) -> None:
     if part.slots.stop >= unused.LAST_POSITION or part.positions.stop >= unused.LAST_POSITION:
         raise UploadEnded
     UploadPart.insert(upload=upload_id, **asdict(part)).execute()
-    # An empty part needs a slot of its own, too.
+    # Even an empty part needs its own slot.
     prepared.update_row(Upload.upload_id, upload_id, next_slot=part.slots.stop + 1)
 
 
@@ -348,7 +361,7 @@ def _is_part(upload_id: str, part: Part) -> Any:
 
 
 def _pieces(upload: Multipart, slots: range) -> dict[int, Piece]:
-    """Return the stored chunks by slot. Their positions are their slots."""
+    """Return the stored chunks by slot, with each chunk's position set to its slot."""
     found: dict[int, Piece] = {}
     for slot, chunk_id, length, checksum, node_id in _stored(upload.upload_id, first=slots.start, stop=slots.stop):
         holders = found[slot].holders if slot in found else ()

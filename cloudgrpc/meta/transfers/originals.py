@@ -1,7 +1,8 @@
-"""Tell a device which of its photos the drive has, and remember those that it has sent.
+"""Tell a device which of its photos are already backed up, and keep track of the photos it has uploaded.
 
-A file counts as backed up only by the digest of its whole content, or by the mark under which the device has sent or
-compared that content before. An equal size proves nothing: it only makes the digest worth computing.
+A file only counts as backed up if the digest of its entire content matches, or if the device has already uploaded or
+compared that content under the same `mark`. A matching size proves nothing: it only means that the digest is worth
+computing.
 """
 
 from __future__ import annotations
@@ -32,13 +33,13 @@ if TYPE_CHECKING:
 
 
 class State(IntEnum):
-    """What the drive has of a file. If several versions hold it, the highest state counts."""
+    """The backup state of a device's file. If several versions contain the file, the highest state wins."""
 
-    # Something in the drive has the file's size, so its digest must decide.
+    # Something in the drive has the same size, so the digest is needed to tell.
     UNSURE = 0
     # The file was deleted, or replaced by a newer version.
     DELETED = 1
-    # A file also counts as absent if its chunks are lost.
+    # Also used when the file's chunks have been lost.
     ABSENT = 2
     UNREACHABLE = 3
     SMALLER = 4
@@ -47,25 +48,27 @@ class State(IntEnum):
 
 @dataclass(frozen=True)
 class DeviceFile:
-    # The device recognizes an unchanged file by this text, without reading all of it.
+    # An identifier that lets the device recognise an unchanged file without reading all of it.
     mark: str
     size_bytes: int
-    # The digest is "" if the device has not computed it.
+    # Empty if the device hasn't computed the digest.
     digest: str = ""
 
 
 @dataclass(frozen=True)
 class Finding:
     state: State
-    # Only a file that is SAFE or SMALLER can be durable. The module `durability` defines the word.
+    # Can only be true for a SAFE or SMALLER file. See the `durability` module for the definition of durable.
     is_durable: bool
-    # This file of the drive holds a file that is SAFE or SMALLER. The ID is "" for all others.
+    # The ID of the matching file in the drive if the state is SAFE or SMALLER, otherwise "".
     file_id: str
 
 
 @dataclass(frozen=True)
 class Sent:
-    """A file that was uploaded, as it is or as a smaller copy. Only a smaller copy needs the file's digest."""
+    """A file that was uploaded, either unchanged or as a smaller copy. The digest is only required for a
+    smaller copy.
+    """
 
     file: DeviceFile
     file_id: str
@@ -83,19 +86,19 @@ class Known:
 
 
 class _Keying:
-    """Hides marks and digests, so that the database alone does not show whether somebody had a certain picture."""
+    """Hashes marks and digests, so that the database alone doesn't reveal whether someone had a particular photo."""
 
     def __init__(self, owners_key: str) -> None:
         self._key = sealing.keyring().account_key(owners_key) if owners_key else None
 
     def forms(self, text: str) -> list[str]:
-        """Return the form to store, then the one from the time when the account had no key."""
+        """Return the hash to store, followed by the hash that was used before the account had a key."""
         plain = hashlib.sha256(text.encode()).hexdigest()[:32]
         return [self._key.keyed_digest(text), plain] if self._key else [plain]
 
 
 class _Survey:
-    """Looks up the files of one request."""
+    """Looks up the backup state of the files in one request."""
 
     def __init__(self, person: Person, files: Sequence[DeviceFile]) -> None:
         self.learned: list[Known] = []
@@ -105,16 +108,16 @@ class _Survey:
         marks = [form for file in files for form in self._keying.forms(file.mark)]
         self._by_mark = {known.mark: known for known in _by_mark(marks, self._account_id)}
         self._marked = self._holders.by_id([known.version_id for known in self._by_mark.values()])
-        # This has the file of each version that `state_of` has returned.
+        # Maps version IDs to file IDs, for every version that `state_of` has returned.
         self.file_ids = {version_id: holder.file_id for version_id, holder in self._marked.items()}
         self._by_size: dict[int, dict[str, list[Holder]]] = {}
 
     def state_of(self, file: DeviceFile) -> tuple[State, str]:
-        """Return what the drive has of a device's file, and the ID of the version that gives this state, or "".
+        """Return the backup state of a device's file, and the ID of the version it's based on (or "").
 
-        The file's mark, by which the device recognizes it, stands in for its digest if it was remembered before.
-        Without either, the state is UNSURE if some content has this size, and the device must compute the digest. A new
-        match is added to `learned`, so that the mark suffices next time.
+        If the file's `mark` (the device's identifier for it) was recorded earlier, it can be used instead of the
+        digest. With neither a known mark nor a digest, the state is UNSURE if any stored content has the same size, and
+        the device must compute the digest. New matches are added to `learned`, so that the mark is enough next time.
         """
         marks = self._keying.forms(file.mark)
         known = next((self._by_mark[mark] for mark in marks if mark in self._by_mark), None)
@@ -122,7 +125,7 @@ class _Survey:
         if known and known.size_bytes == file.size_bytes and not digests:
             digests = [known.digest]
             if known.version_id in self._marked and _state(self._marked[known.version_id], file) is State.SAFE:
-                # This is the usual case, and it needs no further query.
+                # The common case, which needs no further queries.
                 return State.SAFE, known.version_id
         by_digest = self._of_size(file.size_bytes)
         if not digests:
@@ -136,7 +139,7 @@ class _Survey:
         return state, version_id
 
     def _of_size(self, size_bytes: int) -> dict[str, list[Holder]]:
-        """Return the contents of this size by keyed digest, each with the versions that hold it or a smaller copy."""
+        """Map each keyed digest of this size to the versions that store that content or a smaller copy of it."""
         if size_bytes not in self._by_size:
             found = defaultdict[str, list["Holder"]](list)
             originals = _by_size(self._account_id, size_bytes)
@@ -155,14 +158,14 @@ class _Survey:
 def check(
     person: Person, files: Sequence[DeviceFile], required: durability.Requirement | None
 ) -> tuple[list[Finding], list[Known]]:
-    """Return a finding for each file, and what `remember` should keep so that no digest is needed next time.
+    """Return a result for each file, and the rows to pass to `remember` so no digest is needed next time.
 
-    Without `required`, no file counts as durable.
+    If `required` is None, no file counts as durable.
     """
     survey = _Survey(person, files)
     states_and_versions = [survey.state_of(file) for file in files]
 
-    # Only a version that holds the file, or a smaller copy of it, can be durable. These are the two highest states.
+    # A version can only be durable if it stores the file or a smaller copy. Those are the two highest states.
     holding_ids = [version_id for state, version_id in states_and_versions if state >= State.SMALLER]
     durable_ids: set[str] = set()
     if required and holding_ids:
@@ -177,10 +180,10 @@ def check(
 
 
 def record(person: Person, sent: Sequence[Sent]) -> None:
-    """Remember uploaded files. Those that are not in the person's own drive or its trash are left out.
+    """Record uploaded files, skipping any that aren't in the user's own drive or its trash.
 
-    Each file's mark and digest are stored as keyed digests, with the version that holds the file. For a smaller copy,
-    only the device knows the original's digest. Without it, the file is left out.
+    Each file's mark and digest are stored as keyed digests, together with the version that contains the file. For a
+    smaller copy, only the device knows the original's digest, so the file is skipped if the device didn't send it.
     """
     holders = Holders(person)
     keying = _Keying(holders.owners_key)
@@ -197,7 +200,7 @@ def record(person: Person, sent: Sequence[Sent]) -> None:
 
 
 def remember(account_id: str, known: Sequence[Known]) -> None:
-    """Store originals, and forget the oldest ones beyond the account's limit."""
+    """Save records of original files, and delete the oldest records that exceed the account's limit."""
     tree.lock([account_id])
     moment = now()
     for one in known:

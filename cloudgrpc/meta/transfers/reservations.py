@@ -51,7 +51,7 @@ def abort(upload_id: str) -> Upload | None:
     upload: Upload | None = locked(query).first()
     if upload is None:
         return None
-    # Clearing the request_id lets a retry use it.
+    # Clear the `request_id` so that a retry can reuse it.
     Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
     unused.discard(upload_id)
     upload_queries.forget_tail(upload_id)

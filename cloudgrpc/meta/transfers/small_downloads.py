@@ -25,24 +25,27 @@ def _versions_from(folder_id: str, key: str, limit: int) -> Any:
 
 
 def find(person: Person, file_ids: Sequence[str]) -> list[tuple[File, Piece | None]]:
-    """Return the newest version of each file, and its first chunk if a node has one.
+    """Return the latest version of each file, with its first chunk if any node stores that chunk.
 
     Raises: Missing, MasterKeyMissing, KeyDamaged.
     """
     reached = files.in_reached_folders(person, file_ids)
-    # A file may be shared without its folder. The full lookup finds that out, or raises the right error.
+    # A file can be shared without its folder. The full lookup handles that case, or raises the right error.
     found = [reached.get(file_id) or files.find_file(person, file_id) for file_id in file_ids]
     pieces = _first_chunks({file.version_id: file.seal for file in found})
     return [(file, pieces.get(file.version_id)) for file in found]
 
 
 def chunks_from(file: File, count: int) -> list[Piece]:
-    """Return the first chunks of a file and of those after it in its folder, without the keys that decrypt them."""
+    """Return the first chunk of this file and of the next files in its folder, without decryption keys."""
     versions = _versions_from(folder_id=file.parent_id, key=name_key(file.name), limit=count)
     return list(_first_chunks(dict.fromkeys(versions)).values())
 
 
 def _first_chunks(seals: Mapping[str, Seal | None]) -> dict[str, Piece]:
-    """Return the first chunk of each version, if a node has it. The keys of `seals` and the result are version IDs."""
+    """Return the first chunk of each version, if any node stores it.
+
+    Both `seals` and the result are keyed by version ID.
+    """
     pieces = chunk_lists.pieces_at(0, seals)
     return {version_id: piece for version_id, piece in pieces.items() if piece.holders}

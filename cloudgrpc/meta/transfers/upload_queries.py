@@ -1,4 +1,4 @@
-"""Define the queries that every upload runs, in the order of their use."""
+"""The queries that every upload runs, in the order they're used."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def owners(ids: Sequence[str]) -> Any:
 
 
 def receipts_of_chunk() -> Any:
-    """Return a query for the number of a chunk's receipts. Receipts of removed nodes do not count."""
+    """Return a query that counts a chunk's acknowledgements, ignoring those from removed nodes."""
     its_node = Receipt.select(fn.COUNT(Receipt.node_id)).join(Node, on=(Node.node_id == Receipt.node_id))
     return its_node.where(Receipt.chunk == UploadChunk.chunk_id)
 

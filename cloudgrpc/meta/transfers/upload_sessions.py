@@ -1,4 +1,4 @@
-"""Begin, find, list, finish and cancel resumable uploads. `uploads` records their chunks."""
+"""Start, find, list, finish and cancel resumable uploads. Their chunks are recorded by `uploads`."""
 
 from __future__ import annotations
 
@@ -46,12 +46,12 @@ class Span:
 
 @dataclass(frozen=True)
 class Origin:
-    """How an upload in a list differs from a resumable one of the person to their own drive."""
+    """Who is sending a listed upload, and how. The defaults describe a user's resumable upload to their own drive."""
 
-    # This is set if the sender is another person.
+    # Only set if someone else is sending the file.
     sender_email: str = ""
     is_through_link: bool = False
-    # The upload is one stream, is in parts, or is a visitor's. Only the program that began it can continue it.
+    # True for single-stream, multipart and visitor uploads. Only the program that started one can continue it.
     is_single_stream: bool = False
     is_in_other_drive: bool = False
 
@@ -66,19 +66,19 @@ class Session:
     size_bytes: int
     fingerprint: str
     created_at: int
-    # The upload expires at this time, which each received chunk postpones.
+    # When the upload expires. Each received chunk extends this time.
     ends_at: int
     expected_version: int | None
-    # A quorum of nodes has confirmed these chunks.
+    # The chunks that a quorum of nodes has acknowledged.
     stored: tuple[Span, ...]
     stored_bytes: int
-    # The answer is None until the upload is finished.
+    # None until the upload has finished.
     answer: Answer | None
-    # These are the wrapped keys of the owner and of the upload.
+    # The owner's wrapped key and the upload's wrapped key.
     keys: tuple[str, str] = field(repr=False, compare=False)
-    # Encrypts the chunks. It is None if they are stored unencrypted. Only `find` sets it.
+    # Encrypts the chunks, or None if they're stored unencrypted. Only set by `find`.
     seal: Seal | None = field(default=None, repr=False, compare=False)
-    # Only `page` sets the origin, when it lists the whole drive.
+    # Only set by `page`, when it lists the whole drive.
     origin: Origin = field(default_factory=Origin)
 
     @property
@@ -102,15 +102,16 @@ def begin(
     quorum: int,
     is_resumed: bool = False,
 ) -> Session:
-    """Open an upload. If one with the same request_id is still open or finished, return that one instead.
+    """Start an upload, or return the open or finished upload that has the same `request_id`.
 
-    With `is_resumed`, also return an unfinished upload of the same file to the same place, if it has this fingerprint.
+    With `is_resumed`, an unfinished upload of the same file to the same destination is also reused if its fingerprint
+    matches.
 
-    Raises: the same errors as `beginning.begin`, and RequestIdReused if the earlier upload had other data or was not
+    Raises: the same errors as `beginning.begin`, and RequestIdReused if the earlier upload had different data or wasn't
     resumable.
     """
     only(beginning.lock_drives([request]))
-    # `look_back` reads the earlier uploads of a list of requests, and returns a function that looks up one of them.
+    # `look_back` loads the earlier uploads for a list of requests, and returns a lookup function for them.
     earlier = beginning.look_back([request])(request)
     if earlier is not None:
         if not earlier.is_resumable:
@@ -128,7 +129,9 @@ def begin(
 
 
 def find(person: Person, upload_id: str, quorum: int) -> Session:
-    """Return one of the person's own uploads, finished or not. A chunk counts as stored if it has `quorum` receipts.
+    """Return one of the user's own uploads, whether or not it has finished.
+
+    A chunk counts as stored once it has `quorum` acknowledgements.
 
     Raises: UploadUnknown, UploadEnded, MasterKeyMissing, KeyDamaged.
     """
@@ -137,7 +140,9 @@ def find(person: Person, upload_id: str, quorum: int) -> Session:
 
 
 def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
-    """Return the size and the Seal of an open upload whose folder the person may still write. This reads no chunks.
+    """Return the size and `Seal` of an open upload, if the user can still write to its folder.
+
+    This doesn't read any chunks.
 
     Raises: the same errors as `find`, and Missing (the folder), ReadOnlyShare, NameTaken (by a folder).
     """
@@ -151,9 +156,9 @@ def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
 
 
 def page(person: Person, after: str, limit: int, quorum: int, *, whole_drive: bool = False) -> list[Session]:
-    """Return up to `limit` unfinished uploads of the person, in the order of their IDs, beginning after `after`.
+    """Return up to `limit` of the user's unfinished uploads, ordered by ID and starting after `after`.
 
-    `whole_drive`: also all others that hold the person's quota, unless the person calls with an access key.
+    With `whole_drive`, include all other uploads that reserve the user's quota, unless the request uses an access key.
     """
     found = _page(actor_id=person.account_id, key_id=key_id_of(person), after=after, moment=now(), limit=limit)
     if not whole_drive or person.key:
@@ -164,9 +169,9 @@ def page(person: Person, after: str, limit: int, quorum: int, *, whole_drive: bo
 
 
 def check_finishable(person: Person, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
-    """Check everything that can be checked before the content is read. Return the upload.
+    """Run every check that doesn't need to read the content, and return the upload.
 
-    `expected_version` replaces the value from the beginning of the upload, unless it is None.
+    Unless it's None, `expected_version` overrides the value given when the upload started.
 
     Raises: the same errors as `find`, and UploadUnfinished, Missing (the folder), ReadOnlyShare, NameTaken (by a
     folder), VersionMoved.
@@ -179,9 +184,11 @@ def check_finishable(person: Person, upload_id: str, quorum: int, expected_versi
 
 
 def pieces(upload_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:
-    """Return up to `limit` stored chunks in order, beginning after the position `after`. -1 is the start.
+    """Return up to `limit` stored chunks in order, starting after position `after` (-1 for the beginning).
 
-    `seal` is `Session.seal`. Raises: UploadEnded, or UploadBusy if one of the chunks is being sent again.
+    `seal` is the upload's `Session.seal`.
+
+    Raises: UploadEnded, or UploadBusy if one of the chunks is being resent.
     """
     found: dict[int, Piece] = {}
     for position, chunk_id, length, checksum, node_id in _pieces(upload_id, after, last=after + limit):
@@ -196,7 +203,10 @@ def pieces(upload_id: str, after: int, limit: int, seal: Seal | None = None) -> 
 
 
 def lose(upload_id: str, position: int, lease_us: int) -> None:
-    """Remove a chunk without a good copy from an upload, so that the client sends it again. Raises: UploadEnded."""
+    """Remove a chunk that has no good copy from an upload, so that the client resends it.
+
+    Raises: UploadEnded.
+    """
     uploads.receive(upload_id, [], [], lease_us)
     unused.discard(upload_id, position, position)
 
@@ -212,11 +222,11 @@ def finish(
     keep: int,
     attributes: Attributes = NO_ATTRIBUTES,
 ) -> Answer:
-    """Make the upload the file's newest version if its chunks are those of `content`.
+    """Commit the upload as the file's latest version, provided that its chunks match `content`.
 
-    If the upload was already finished, return the first reply again. `checksum` is the client's digest of the content,
-    or "". `expected_version` replaces the value from the beginning of the upload, unless it is None. `keep` is the
-    number of versions that the file may have. A time or mode in `attributes` replaces that from the beginning.
+    If the upload has already finished, return the original result. `checksum` is the client's digest of the content, or
+    "". `keep` is the maximum number of versions the file may have. Unless it's None, `expected_version` overrides the
+    value given when the upload started, as does a time or mode in `attributes`.
 
     Raises: the same errors as `check_finishable`, UploadBusy if the chunks have changed since `content` was read,
     UploadDiffers if `checksum` is wrong, UploadEnded.
@@ -233,7 +243,7 @@ def finish(
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
-    # The gateway has not seen the bytes of a direct upload. So the digest is stored as the sender's claim, until the
+    # The gateway hasn't seen the bytes of a direct upload, so the digest is stored as the sender's claim until the
     # gateway has verified it.
     claimed_by = sender_id(person) if isinstance(content, ReportedContent) else ""
     return session.answer or committing.commit(
@@ -242,9 +252,9 @@ def finish(
 
 
 def cancel(person: Person, upload_id: str) -> None:
-    """Abandon an unfinished upload of the person, or one that holds their quota.
+    """Abort an unfinished upload that belongs to the user or reserves their quota.
 
-    Raises: UploadUnknown, or UploadEnded if it has ended.
+    Raises: UploadUnknown, or UploadEnded if the upload has already ended.
     """
     uploads.lock_drive(upload_id)
     is_owner = person.key is None and not isinstance(person, Guest) and _in_drive(upload_id, owner_id=person.account_id)
@@ -255,9 +265,10 @@ def cancel(person: Person, upload_id: str) -> None:
 
 
 def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
-    """Describe an upload for the owner's list of everything that holds their quota, with who sends it and how.
+    """Describe an upload, including its origin, for the owner's list of uploads that reserve their quota.
 
-    An upload in parts has `next_slot`. Its chunks have no final positions yet, so only its bytes are reported.
+    Multipart uploads have `next_slot` set. Their chunks don't have final positions yet, so only the number of bytes is
+    reported.
     """
     is_own = row.actor_id == person.account_id
     origin = Origin(
@@ -280,7 +291,7 @@ def _set_attributes(upload_id: str, attributes: Attributes) -> None:
 
 
 def _find_same(request: UploadRequest, fingerprint: str) -> str | None:
-    """Return the ID of the newest unfinished upload that `begin` can continue, or None."""
+    """Return the ID of the most recent unfinished upload that `begin` can resume, or None."""
     return _same(
         actor_id=request.person.account_id,
         key_id=key_id_of(request.person),
@@ -293,7 +304,7 @@ def _find_same(request: UploadRequest, fingerprint: str) -> str | None:
 
 
 def _check_target(person: Person, session: Session, expected_version: int | None) -> None:
-    # A visitor's file replaces nothing. The commit finds a free name for it.
+    # A visitor's upload never replaces a file. The commit picks an unused name for it.
     if isinstance(person, Guest):
         return
     target = find_target(person, session.parent_id, session.name)
@@ -304,7 +315,7 @@ def _load(query: Callable[[str, str, str], UploadRow | None], person: Person, up
     row = query(upload_id, person.account_id, key_id_of(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
-    # A visitor acts under the owner's account, but must reach only the uploads through this link.
+    # A visitor uses the owner's account, but must only have access to uploads made through the same link.
     if isinstance(person, Guest) and row.link_id != person.link_id:
         raise UploadUnknown(upload_id=upload_id)
     session = _session(row, quorum)
@@ -314,9 +325,9 @@ def _load(query: Callable[[str, str, str], UploadRow | None], person: Person, up
 
 
 def _session(row: UploadRow, quorum: int) -> Session:
-    """Convert an upload's row to a `Session`, with the ranges of chunks that have `quorum` receipts.
+    """Convert an upload's row to a `Session`, with the chunk ranges that have `quorum` acknowledgements.
 
-    A finished upload has no rows of chunks any more, and counts as stored in full.
+    A finished upload no longer has chunk rows, and counts as fully stored.
     """
     answer = row.answer()
     count = chunk_count(row.size_bytes)
@@ -339,7 +350,7 @@ def _session(row: UploadRow, quorum: int) -> Session:
 
 
 def _is_visible(key_id: str, actor_id: str) -> Any:
-    """Return the condition for the person's uploads. An access key sees only those that it began."""
+    """Return a condition that matches the user's uploads. An access key only sees the uploads it started."""
     is_of_key = Upload.key_id == fn.COALESCE(fn.NULLIF(key_id, ""), Upload.key_id)
     return (Upload.actor_id == actor_id) & is_of_key
 
@@ -352,7 +363,7 @@ def _one_session(upload_id: str, key_id: str, actor_id: str) -> Any:
 def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
     return (
         _is_visible(key_id, actor_id)
-        # The state is a literal, as in the partial index. Otherwise SQLite would not use the index.
+        # The state must be a literal, as it is in the partial index, or SQLite won't use the index.
         & (Upload.state == SQL("'open'"))
         & _IS_SESSION
         & (Upload.lease_until_at > moment)
@@ -363,7 +374,7 @@ def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
 def _spans(upload_id: str, quorum: int) -> Any:
     """Return the ranges of consecutive stored chunks.
 
-    Within a range, the position minus the row number is constant. So grouping by this difference finds the ranges.
+    Within a range, the position minus the row number is constant, so grouping by that difference gives the ranges.
     """
     rank = fn.ROW_NUMBER().over(order_by=[UploadChunk.position])
     stored = (

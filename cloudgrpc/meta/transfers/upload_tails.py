@@ -1,7 +1,7 @@
-"""Keep the tail of an upload that arrives in order: the bytes after its last whole chunk.
+"""Store the tail of a sequential upload: the bytes after its last complete chunk.
 
-Nodes never change a chunk, so a tail that grew on them would leave an orphan for every request. Its bytes are part of
-the upload's reservation. It stays until a later tail replaces it or the upload ends.
+Chunks on nodes are immutable, so growing the tail there would leave an orphaned chunk after every request. The tail's
+bytes count as part of the upload's quota reservation. A tail is kept until a later one replaces it or the upload ends.
 """
 
 from __future__ import annotations
@@ -23,16 +23,19 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.transfers.upload_sessions import Session
 
-# One row holds this many bytes. Each append writes the last row again.
+# The number of bytes per row. Each append rewrites the last row.
 PAGE_BYTES = 32 << 10
 
-# A drive may keep at most this many unfinished chunks of interrupted uploads.
+# The maximum number of incomplete chunks that a drive can keep for interrupted uploads.
 MAX_TAILS = 32
 
 
 @dataclass(frozen=True)
 class Progress:
-    """`offset`: the byte at which the client has to continue. `metadata`: what it said about the file."""
+    """An upload's progress.
+
+    `offset` is the byte that the client must resume from. `metadata` is the client's description of the file.
+    """
 
     session: Session
     offset: int
@@ -44,26 +47,31 @@ def describe(upload_id: str, metadata: str) -> None:
 
 
 def progress(person: Person, upload_id: str, quorum: int) -> Progress:
-    """Return an upload with the offset at which its client must continue. Raises: as `upload_sessions.find`.
+    """Return an upload and the offset that its client must resume from.
 
-    The offset covers the stored chunks from the start of the file up to the first gap, and the tail after them.
+    The offset covers the stored chunks from the start of the file to the first gap, plus the tail that follows them.
+
+    Raises: the same errors as `upload_sessions.find`.
     """
     session = upload_sessions.find(person, upload_id, quorum)
     metadata = Upload.select(Upload.metadata).where(Upload.upload_id == upload_id).scalar()
     if session.answer:
         return Progress(session, session.size_bytes, metadata)
     count = session.stored[0].count if session.stored and not session.stored[0].first else 0
-    # Clients take an upload for finished if all bytes are stored. So the last chunk counts only once the file exists.
+    # Clients assume that an upload is finished once all bytes are stored, so the last chunk doesn't count until the
+    # file exists.
     start = max(0, min(count, session.chunk_count - 1)) * CHUNK_BYTES
     length = UploadTail.select(fn.SUM(UploadTail.length)).where(_is_between(upload_id, start, start + CHUNK_BYTES))
     return Progress(session, start + int(length.scalar() or 0), metadata)
 
 
 def append(person: Person, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
-    """Add bytes that do not complete their chunk. Raises: as `progress`, UploadMoved, TooManySlow.
+    """Append bytes that don't complete a chunk. `offset` must be the upload's current offset.
 
-    They are stored in the database, in pages of PAGE_BYTES. The last, incomplete page is written again with the new
-    bytes, and the tails of earlier chunks are deleted. `offset` must be where the upload stands.
+    The bytes are stored in the database, in pages of PAGE_BYTES. The last, incomplete page is rewritten with the new
+    bytes, and the tails of earlier chunks are deleted.
+
+    Raises: the same errors as `progress`, and UploadMoved, TooManySlow.
     """
     uploads.lock_drive(upload_id)
     uploads.receive(upload_id, [], [], lease_us)
@@ -84,7 +92,10 @@ def append(person: Person, upload_id: str, offset: int, data: bytes, *, quorum: 
 
 
 def read(session: Session, start: int, end: int) -> bytes:
-    """Return the tail from the start of a page to its end. Raises: UploadMoved if it ends elsewhere, KeyDamaged."""
+    """Return the tail's bytes from `start`, which is a page boundary, to `end`.
+
+    Raises: UploadMoved if the tail doesn't end at `end`, KeyDamaged.
+    """
     pages = UploadTail.select().where(_is_between(session.upload_id, start, end)).order_by(UploadTail.start_bytes)
     seal = session.seal
     data = b"".join(

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Addressed(Protocol):
-    """An upload, with the fields that say where it goes."""
+    """The fields that determine an upload's destination."""
 
     @property
     def person(self) -> Person: ...
@@ -49,17 +49,17 @@ class _Child:
 class Target:
     """The file that an upload creates or replaces."""
 
-    # The folder is None if the client named the file itself.
+    # None if the client specified the file itself instead of its folder.
     folder: Reached | None
-    # This is the ID of the existing file that gets a new version, or None if a new file is created.
+    # The ID of the existing file that gets a new version, or None when creating a file.
     existing_id: str | None
     name: str
     owner_id: str
-    # This is the file's path in its owner's drive.
+    # The file's path in its owner's drive.
     owner_path: str
-    # This is the same path as the uploader sees it, as in `Reached.seen_path`.
+    # The same path as the uploader sees it. See `Reached.seen_path`.
     seen_path: str
-    # This way leads to the folder that contains the file.
+    # The chain of folders down to the file's parent.
     way_above: Way
 
     @property
@@ -68,24 +68,26 @@ class Target:
 
     @property
     def items(self) -> Items:
-        """Return what a commit adds to the drive."""
+        """The items that committing the upload adds to the drive."""
         return NEW_VERSION if self.existing_id else NEW_FILE
 
     def change(self, file_id: str, version: int) -> Change:
-        """Return what the commit of this version means for the history of folders."""
+        """Return the folder history entry for committing this version."""
         return Change("changed" if version > 1 else "added", (*self.way_above, (file_id, self.name)))
 
     def check_version(self, expected: int | None) -> None:
-        """Check that the file's newest version has the number `expected`. Raises: VersionMoved.
+        """Check that the file's latest version number is `expected`.
 
-        0 means that no file may exist, and None allows any version.
+        0 means that the file must not exist, and None allows any version.
+
+        Raises: VersionMoved.
         """
         version = versions.newest_number(self.existing_id) if expected is not None and self.existing_id else 0
         if expected is not None and version != expected:
             raise VersionMoved(name=self.name, version=version, expected=expected)
 
     def check_place(self, limits: Limits) -> None:
-        """Check that a new file would not be too deep in the drive, and its path not too long.
+        """Check that a new file wouldn't be nested too deeply or have too long a path.
 
         Raises: TooDeep, PathTooLong.
         """
@@ -93,16 +95,16 @@ class Target:
             tree.check_place(self.folder, self.name, limits)
 
     def freed_bytes(self, person: Person, keep: int) -> int:
-        """Return the bytes that a new version by the person would push out of the file."""
+        """Return the number of bytes that pruning would free if this user added a new version."""
         return versions.freed_by_next(self.owner_id, self.existing_id, person, keep) if self.existing_id else 0
 
 
 class Targets:
-    """Finds the targets of uploads, and caches what it reads. The locks of the drives keep that true."""
+    """Finds upload targets and caches its lookups. The drive locks keep the cache valid."""
 
     def __init__(self) -> None:
         self._reached: dict[tuple[str, str, str, str], Reached] = {}
-        # The keys are a folder's ID and the key of a name.
+        # Keyed by (folder ID, name key).
         self._children: dict[tuple[str, str], _Child | None] = {}
 
     def reach(self, person: Person, parent_id: str) -> Reached:
@@ -135,7 +137,7 @@ class Targets:
         return Target(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.way)
 
     def place_of(self, upload: Addressed) -> tuple[str, str] | None:
-        """Return the folder and the name key of an upload's file, or None if the sender cannot reach it."""
+        """Return the folder ID and name key of an upload's file, or None if the sender can't access it."""
         with suppress(Missing):
             reached = self.reach(upload.person, upload.parent_id)
             if reached.is_folder:
@@ -144,7 +146,7 @@ class Targets:
         return None
 
     def read_ahead(self, places: Sequence[tuple[str, str]]) -> None:
-        """Look up these pairs of folder and name key, with one statement for each folder."""
+        """Prefetch these (folder ID, name key) pairs, using one query per folder."""
         by_folder = defaultdict[str, list[str]](list)
         for folder_id, key in places:
             by_folder[folder_id].append(key)
@@ -159,10 +161,11 @@ def find_target(person: Person, parent_id: str, name: str) -> Target:
 
 
 def rounds(uploads: Sequence[Addressed]) -> Iterator[tuple[slice, Targets]]:
-    """Split uploads, in order, into rounds that can be checked first and written together afterwards.
+    """Split uploads, in order, into groups that can be checked first and then written together.
 
-    The uploads of a round do not depend on each other, except through the quota: they differ in their file and their
-    request_id. One through a link is alone, because the link chooses its name and counts its files.
+    The uploads in a group are independent of each other except for the quota: no two have the same file or
+    `request_id`. An upload through a link gets a group to itself, because the link chooses the file's name and counts
+    its files.
     """
     start = 0
     while start < len(uploads):

@@ -1,10 +1,11 @@
-"""Describe uploads, record their chunks, and abandon them. `beginning` opens them, and `committing` makes versions.
+"""Define uploads, record their chunks, and abort them. `beginning` starts uploads, and `committing` creates versions.
 
-After a crash, each file has either its old or its new content. Chunks of the unfinished upload are deleted later.
+After a crash, every file has either its old content or its new content. The unfinished upload's chunks are deleted
+later.
 
-The ID of each chunk is recorded before the chunk is sent to a node. Such a chunk is called planned. `begin` plans the
-first few chunks, and each `receive` plans the next ones. So every chunk on a node has a row in the database. A file
-without one probably belongs to another database.
+Each chunk's ID is recorded before the chunk is sent to a node; this is called planning the chunk. `begin` plans the
+first few chunks, and each call to `receive` plans the next ones. As a result, every chunk on a node has a row in the
+database. A chunk file without a row probably belongs to a different database.
 """
 
 from __future__ import annotations
@@ -40,33 +41,33 @@ class UploadRequest:
     """A client's request to upload a file."""
 
     person: Person
-    # The parent "" is the root folder. If the parent is a file, that file gets a new version.
+    # "" means the root folder. If the parent is a file, that file gets a new version.
     parent_id: str
     name: str
     size_bytes: int
     mime_type: str
-    # The ID is "" if the client has chosen none.
+    # Empty if the client didn't provide a request ID.
     request_id: str
-    # This must be the file's newest version, now and at the commit. With 0, no file may exist.
+    # The version that must be the file's latest, both now and at commit time. 0 means that the file must not exist.
     expected_version: int | None = None
     attributes: Attributes = NO_ATTRIBUTES
-    # This is set if a visitor sends the file through a public link.
+    # Only set when a visitor uploads the file through a public link.
     link_id: str = ""
-    # `saves.Writing` explains this flag.
+    # See `saves.Writing` for an explanation.
     only_if_changed: bool = False
-    # The content must have these checksums. The value is None if the client has no use for checksums.
+    # The checksums that the content must match, or None if the client doesn't use checksums.
     stated_checksums: Stated | None = None
 
     @property
     def stored_request_id(self) -> str:
-        """Return `request_id` in a form that keeps the requests of each access key apart."""
+        """The `request_id`, namespaced so that requests from different access keys can't collide."""
         key = self.person.key
         return f"{key.key_id} {self.request_id}" if key and self.request_id else self.request_id
 
 
 @dataclass(frozen=True)
 class Answer:
-    """The reply to a committed upload."""
+    """The result of a committed upload."""
 
     file_id: str
     chunks_stored: int
@@ -76,7 +77,7 @@ class Answer:
 
 @dataclass(frozen=True)
 class UploadRow:
-    """The columns of an upload that `select_rows` selects."""
+    """The upload columns returned by `select_rows`."""
 
     upload_id: str
     account_id: str
@@ -104,7 +105,7 @@ class UploadRow:
     refused_bytes: int
 
     def answer(self) -> Answer | None:
-        """Return the reply to the upload, or None if it is not committed."""
+        """Return the upload's result, or None if it hasn't been committed."""
         if self.state != "committed":
             return None
         digest = sealing.plain_digest(self.owners_key, self.wrapped_key, self.digest)
@@ -113,7 +114,7 @@ class UploadRow:
 
 @dataclass(frozen=True)
 class Planned:
-    """The ID of a chunk that will be sent to nodes. It is recorded before that."""
+    """The ID of a chunk, recorded before the chunk is sent to nodes."""
 
     position: int
     chunk_id: str
@@ -121,14 +122,14 @@ class Planned:
 
 @dataclass(frozen=True)
 class Stored:
-    """A chunk that nodes have confirmed."""
+    """A chunk that nodes have acknowledged."""
 
     chunk_id: str
-    # This is the length of the content before encryption.
+    # The length of the content before encryption.
     length: int
     checksum: str
     node_ids: tuple[str, ...]
-    # Compression has saved this many bytes.
+    # The number of bytes saved by compression.
     saved_bytes: int = 0
 
 
@@ -139,7 +140,7 @@ def select_rows() -> Any:
 
 
 def attempt(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
-    """Return the result of `work` or its error, so that one upload of a list can fail alone."""
+    """Call `work` and return its result or its error, so that one upload can fail without failing the rest."""
     try:
         return work(*args, **kwargs)
     except CloudError as error:
@@ -147,7 +148,7 @@ def attempt(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | Clou
 
 
 def only(outcomes: Sequence[T | CloudError]) -> T:
-    """Return the result for a list of one upload, or raise its error."""
+    """Return the result from a single-item list of outcomes, or raise it if it's an error."""
     (outcome,) = outcomes
     if isinstance(outcome, CloudError):
         raise outcome
@@ -155,12 +156,12 @@ def only(outcomes: Sequence[T | CloudError]) -> T:
 
 
 def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned], lease_us: int) -> None:
-    """Record the receipts of stored chunks, plan the next chunks, and renew the lease.
+    """Record the acknowledgements for stored chunks, plan the next chunks, and renew the lease.
 
-    If chunks already exist at the planned positions, the client sends them again. The old chunks become orphans, which
-    are deleted later.
+    If there are already chunks at the planned positions, the client is resending them. The old chunks become orphans
+    and are deleted later.
 
-    Raises: UploadEnded, also if one of the `stored` chunks has been replaced in this way.
+    Raises: UploadEnded, including when one of the `stored` chunks has been replaced in this way.
     """
     moment = now()
     if not queries.renew(upload_id, moment, lease_until_at=moment + lease_us):
@@ -172,9 +173,9 @@ def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned]
 
 
 def abandon(upload_id: str) -> bool:
-    """End an open upload without a file. Return False if it was not open.
+    """Abort an open upload without creating a file. Return False if the upload wasn't open.
 
-    Its reserved quota becomes free, and its chunks become orphans, which are deleted later.
+    The reserved quota is released. The chunks become orphans and are deleted later.
     """
     lock_drive(upload_id)
     upload = reservations.abort(upload_id)
@@ -185,7 +186,7 @@ def abandon(upload_id: str) -> bool:
 
 
 def abandon_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None:
-    """Abandon those of the uploads that are open. `unsent_ids`: their chunks for `unused.forget_unsent`."""
+    """Abort any of these uploads that are open, and pass their unsent chunk IDs to `unused.forget_unsent`."""
     lock_drives(upload_ids)
     for upload_id in upload_ids:
         abandon(upload_id)
@@ -194,12 +195,13 @@ def abandon_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> No
 
 def expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
-    # One that cannot be resumed is of no use to anybody, so it must not keep its quota until the time is confirmed.
+    # An expired upload that can't be resumed is useless, so release its quota without waiting for the clock to be
+    # confirmed.
     return _expired(now(), confirmed=confirmed_now(), limit=limit)
 
 
 def forget(age_us: int) -> None:
-    """Delete the records of uploads that ended more than `age_us` ago. By then, no client repeats its request."""
+    """Delete the records of uploads that ended more than `age_us` ago, when no client will still retry."""
     _sweep(confirmed_now() - age_us)
 
 
@@ -208,7 +210,7 @@ def lock_drive(upload_id: str) -> None:
 
 
 def lock_drives(upload_ids: Sequence[str]) -> None:
-    """Lock the uploads' drives. Every change locks the drive first and then the upload's row, to avoid deadlocks."""
+    """Lock the uploads' drives. To avoid deadlocks, every change locks the drive before the upload's row."""
     if is_postgres():
         tree.lock(queries.owners(upload_ids))
 

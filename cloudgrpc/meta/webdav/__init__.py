@@ -1,1 +1,1 @@
-"""The drive by paths, with the locks and properties of WebDAV."""
+"""Path-based access to a drive, with WebDAV locks and properties."""

@@ -1,4 +1,4 @@
-"""Read what only the sync apps ask for. They name entries by number, but expect paths in every answer."""
+"""Queries used only by the sync apps, which refer to entries by number but expect paths in every response."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Extras:
-    """Which fields of `Resource` to fill in besides the usual ones."""
+    """The optional `Resource` fields to populate."""
 
     checksums: bool
     favourites: bool
@@ -39,7 +39,10 @@ class Written:
 
 
 def add_extras(person: Caller, resources: Sequence[Resource], wanted: Extras) -> None:
-    """Fill in further fields. Checksums that nobody has computed stay empty: a first sync must not wait for them."""
+    """Populate the requested optional fields.
+
+    Checksums that haven't been computed yet are left empty, so that a first sync doesn't have to wait for them.
+    """
     by_id = {id_of(one): one for one in resources if one.entry}
     if wanted.checksums:
         files = {one.entry.version_id: one for one in resources if isinstance(one.entry, File)}
@@ -52,7 +55,7 @@ def add_extras(person: Caller, resources: Sequence[Resource], wanted: Extras) ->
 
 
 def id_of(resource: Resource) -> str:
-    """Return the ID of the entry, or "" for a virtual folder."""
+    """Return the entry's ID, or "" for a virtual folder."""
     entry = resource.entry
     if isinstance(entry, File):
         return entry.file_id
@@ -60,14 +63,14 @@ def id_of(resource: Resource) -> str:
 
 
 def written(person: Caller, entry_id: str) -> Written:
-    """Describe an entry that the person has just written, wherever it is by now."""
+    """Describe an entry that the user has just written, even if it has since been moved."""
     number, owner_id = _number(entry_id) or (0, "")
     return Written(number, owner_id == person.account_id)
 
 
 def id_by_number(person: Caller, number: int) -> str:
-    """Return the ID of an entry that the person reaches, or has in the trash. Raises: Missing."""
-    # The error is replaced, because its message would reveal the ID of another person's entry.
+    """Return the ID of an entry that the user can access or has in their trash. Raises: Missing."""
+    # Replace the error, because its message would reveal the ID of another user's entry.
     with suppress(Missing):
         for entry_id in _id_of(number):
             if tree.trashed_top(person, entry_id) or tree.reach(person, entry_id):
@@ -76,7 +79,7 @@ def id_by_number(person: Caller, number: int) -> str:
 
 
 def by_ids(person: Caller, entry_ids: Sequence[str]) -> list[Resource]:
-    """Return those of the entries that the person reaches, in this order."""
+    """Return the entries that the user can access, in the given order."""
     found = []
     for entry_id in entry_ids:
         with suppress(Missing):

@@ -1,4 +1,4 @@
-"""Check a request's conditions, and the locks that may stand in its way."""
+"""Check a request's conditions and any locks that might block it."""
 
 from __future__ import annotations
 
@@ -22,21 +22,23 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.webdav.places import DavRequest, Place
 
-# The desktop app refuses a file whose time lies outside this range.
+# The desktop app rejects files with a timestamp outside this range.
 APP_TIMES_S = range(1, (1 << 32) - 1)
 
 
 def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
-    """Check the request's HTTP preconditions and its If header against the present ETags, dates and lock tokens.
+    """Check the HTTP preconditions and If header against the current ETags, dates and lock tokens.
 
-    `others` are further paths that the request changes, such as the destination of a move. Raises: ConditionFailed.
+    `others` are any other paths that the request changes, such as the destination of a move.
+
+    Raises: ConditionFailed.
     """
     if request.conditions == NO_CONDITIONS:
         return
 
     @cache
     def state_of(names: Names | None) -> State:
-        # The other places count here too, because clients also send the token of a destination without its address.
+        # Include the other paths too, because clients may send a destination's lock token without its URL.
         if names == place.names:
             return _state(request, place, *others)
         return State() if names is None else _state(request, locate(request.person, names))
@@ -46,7 +48,10 @@ def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
 
 
 def check_unlocked(request: DavRequest, place: Place, *, removes: bool = False) -> None:
-    """Check that the request has the tokens to write, create or remove an entry. Raises: PathLocked."""
+    """Check that the request has the lock tokens needed to write, create or remove an entry.
+
+    Raises: PathLocked.
+    """
     found = locks.near(place)
     rule = may_add_or_remove if removes or not place.exists else may_write
     if found and not rule(found, place.lock_path, {lock.token for lock in held(request, found)}):
@@ -54,20 +59,25 @@ def check_unlocked(request: DavRequest, place: Place, *, removes: bool = False) 
 
 
 def check_still_unlocked(request: DavRequest) -> None:
-    """Check that nobody has locked the path of a running upload. Raises: PathLocked."""
+    """Check that no one has locked the path of an upload in progress. Raises: PathLocked."""
     check_unlocked(request, locate(request.person, request.names))
 
 
 def held(request: DavRequest, found: Iterable[Lock]) -> list[Lock]:
-    """Return the locks that the request names and that its account took. Tokens are no secrets."""
+    """Return the locks whose tokens are in the request and that belong to the caller's account.
+
+    The account is checked because lock tokens aren't secret.
+    """
     tokens = request.conditions.tokens
     return [lock for lock in found if lock.token in tokens and lock.holder_id == request.person.account_id]
 
 
 def check_spelling(request: DavRequest, place: Place) -> None:
-    """Check that an app does not take an entry for its twin with accents in another encoding. Raises: DavRefused.
+    """Stop a sync app from confusing two entries whose names differ only in how accents are encoded.
 
-    A disk can hold both. The app would send one over the other, and then replace the first on the disk, too.
+    A local disk can store both. The app would upload one over the other, and then overwrite the first on disk too.
+
+    Raises: DavRefused.
     """
     if request.is_by_app and place.entry and not place.entry.is_top and place.is_respelled:
         raise DavRefused(
@@ -77,17 +87,18 @@ def check_spelling(request: DavRequest, place: Place) -> None:
 
 
 def etags(file: File, request: DavRequest) -> tuple[str, ...]:
-    """Return the entity tags of a file, the one to report first.
+    """Return a file's ETags, starting with the one to report.
 
-    Apps also get a claimed digest. They would otherwise download a large file again once it is verified. A false claim
-    can only delay the arrival of its own content until then.
+    For sync apps, an unverified digest claimed by the uploader is used too. Otherwise they would download a large file
+    again once it had been verified. A false claim can only delay the download of that file's content until
+    verification.
     """
     digest = file.digest or (file.claimed_digest if request.is_by_app else "")
     return file_etags(digest, file.version_id, ETAG_DIGITS)
 
 
 def modified_s(entry: File | Folder, request: DavRequest) -> int:
-    """Return the time of change that a client reported, or else the time of the upload."""
+    """Return the modification time reported by a client, falling back to the upload time."""
     reported_ns = entry.attributes.modified_ns
     if reported_ns is None or (request.is_by_app and reported_ns // 10**9 not in APP_TIMES_S):
         return entry.modified_at // 10**6
@@ -95,9 +106,9 @@ def modified_s(entry: File | Folder, request: DavRequest) -> int:
 
 
 def _state(request: DavRequest, place: Place, *others: Place) -> State:
-    """Return what conditions are compared with: a place's ETags and date, and the tokens of the locks near it.
+    """Return the state that conditions are evaluated against: a path's ETags, date and nearby lock tokens.
 
-    The locks near `others` count too. A file's earlier dates are read only if the request has a condition on a date.
+    Locks near `others` are included too. A file's earlier dates are only loaded if the request has a date condition.
     """
     tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
     if place.entry is None or place.is_hidden:

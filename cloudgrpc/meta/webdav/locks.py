@@ -1,4 +1,4 @@
-"""Store WebDAV locks. The caller of a change must have locked the drive."""
+"""Store WebDAV locks. Callers must lock the drive before making changes."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from cloudgrpc.meta.webdav.models import DavLock
 if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import Place
 
-# One path may have only this many shared locks, because a list repeats them for every entry.
+# Maximum number of shared locks on one path. Limited because a folder listing repeats them for every entry.
 MAX_OVERLAPPING = 100
 
 
 def near(place: Place, *, below: bool = True) -> list[Lock]:
-    """Return the active locks on a path, above it and, if `below`, below it."""
+    """Return the active locks on a path and its ancestors, and on its descendants if `below` is true."""
     if not _has_any(place.drive_id):
         return []
     moment = now()
@@ -35,10 +35,12 @@ def near(place: Place, *, below: bool = True) -> list[Lock]:
 
 
 def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
-    """Lock a path. Raises: PathLocked, TooManyLocks.
+    """Lock a path, and delete the drive's expired locks.
 
-    `holder_id` is the account that takes the lock. A drive's ID is its owner's account ID, so the two are equal for the
-    owner's own locks. This also deletes the drive's expired locks.
+    `holder_id` is the account taking the lock. A drive's ID is its owner's account ID, so the two are equal for the
+    owner's own locks.
+
+    Raises: PathLocked, TooManyLocks.
     """
     lock = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
     others = near(place)
@@ -48,7 +50,7 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
         raise TooManyLocks(most=MAX_OVERLAPPING)
     in_drive = DavLock.account == place.drive_id
     DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
-    # All guests together count apart from the owner, so that they cannot use up the owner's locks.
+    # Guests share one limit, separate from the owner's, so that they can't use up the owner's locks.
     is_alike = DavLock.holder_id == holder_id if holder_id == place.drive_id else DavLock.holder_id != place.drive_id
     if DavLock.select().where(in_drive & is_alike).count() >= (limit := quota.limit_of(place.drive_id, items.LOCKS)):
         raise TooManyLocks(most=limit)
@@ -74,7 +76,7 @@ def remove(token: str) -> None:
 
 
 def remove_within(place: Place) -> None:
-    """Delete the locks on a path and below it."""
+    """Delete the locks on a path and its descendants."""
     _remove(account_id=place.drive_id, path=place.lock_path)
 
 

@@ -1,4 +1,4 @@
-"""Define the tables of WebDAV."""
+"""Database tables for WebDAV."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from cloudgrpc.meta.models import Table
 
 
 class DavLock(Table):
-    """A client's lock on a path. An expired one has no effect, and the next lock in its drive deletes it."""
+    """A client's lock on a path. Expired locks have no effect, and are deleted when the drive gets its next lock."""
 
     token = TextField(primary_key=True)
-    # This account owns the drive.
+    # The drive's owner.
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # This account took the lock.
+    # The account that took the lock.
     holder_id = TextField()
-    # The path has the form of `core.webdav.locks.lock_path`.
+    # In the format returned by `core.webdav.locks.lock_path`.
     path = TextField()
     is_exclusive = BooleanField()
     is_deep = BooleanField()
@@ -31,8 +31,8 @@ class DavLock(Table):
 
 
 class DavProperties(Table):
-    """The dead properties of an entry: those that clients store and the gateway does not interpret."""
+    """An entry's dead properties, which clients store and the gateway doesn't interpret."""
 
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
-    # This JSON object holds the XML element of each property, by its "{namespace}name".
+    # A JSON object that maps each property's "{namespace}name" to its XML element.
     content = TextField()

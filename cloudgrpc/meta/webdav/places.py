@@ -1,7 +1,7 @@
-"""Find what a path of WebDAV names.
+"""Resolve WebDAV paths.
 
-What others share appears as shared/OWNER/NAME. The first two of these folders are virtual: no entry belongs to them.
-An own entry that later got the name of the first one appears as "shared (own)".
+Items shared by other users appear as shared/OWNER/NAME. The first two folders in that path are virtual: they have no
+entry. If one of the user's own entries later gets the same name as the first folder, it appears as "shared (own)".
 """
 
 from __future__ import annotations
@@ -31,30 +31,33 @@ VIRTUAL = "it's part of the list of items shared with you"
 
 @dataclass(frozen=True)
 class DavRequest:
-    """Who asks for which path, and under which conditions."""
+    """The caller, path and conditions of a WebDAV request."""
 
     person: Caller
     names: Names
     conditions: Conditions = NO_CONDITIONS
-    # The addresses in the reply begin with this prefix.
+    # The prefix for URLs in the response.
     root: str = ""
-    # The client is a sync app, which deletes from its disk whatever a list lacks.
+    # Whether the client is a sync app, which deletes local files that are missing from a listing.
     is_by_app: bool = False
-    # An upload creates the missing folders of its path.
+    # Whether an upload creates any missing parent folders.
     makes_parents: bool = False
-    # The reply has the apps' properties and headers. Nothing else depends on the prefix.
+    # Whether the response includes the sync apps' properties and headers. Nothing else depends on the prefix.
     has_app_prefix: bool = False
     is_by_android: bool = False
 
     @property
     def is_plain(self) -> bool:
-        """Whether a few rows answer it. Conditions may name many paths, and a person may have any number of shares."""
+        """Return whether the request needs only a few database rows.
+
+        Conditions can refer to many paths, and a user can have any number of shares.
+        """
         return self.conditions is NO_CONDITIONS and not (self.names and self.names[0].startswith(SHARED))
 
 
 @dataclass(frozen=True)
 class Members:
-    """The shares in or below a virtual folder. Only apps see the ended ones."""
+    """The shares in or below a virtual folder. Only sync apps see shares that have ended."""
 
     live: list[Received]
     ended: list[Ended]
@@ -76,19 +79,20 @@ class Members:
 
 @dataclass(frozen=True)
 class Place:
-    """A path with what is there."""
+    """A path and whatever it resolves to."""
 
     names: Names
     entry: Reached | None = None
-    # If there is no entry, this is the folder in which one could be created.
+    # If there is no entry, the folder in which it could be created.
     folder: Reached | None = None
-    # Only a virtual folder has members here.
+    # Set only for virtual folders.
     members: Members | None = None
     is_in_virtual: bool = False
-    # The next two are explained in `shared_files`.
-    # For an editor's temporary file in shared/OWNER, these are the IDs of the files beside it.
+    # See `shared_files` for an explanation of the next two fields.
+    #
+    # For an editor's temporary file in shared/OWNER, the IDs of the files next to it.
     documents: tuple[str, ...] = ()
-    # The entry exists, but looks absent.
+    # Whether the entry exists but is reported as missing.
     is_hidden: bool = False
 
     @property
@@ -105,23 +109,23 @@ class Place:
 
     @property
     def is_lone_share(self) -> bool:
-        """Return whether it is a file that is shared without its folder."""
+        """Return whether this is a file shared on its own, without its folder."""
         return self.entry is not None and self.entry.is_top and not self.entry.is_folder
 
     @property
     def lacks_folder(self) -> bool:
-        """Return whether it is an editor's file in shared/OWNER, and the folder for those does not exist yet."""
+        """Return whether this is an editor's temporary file in shared/OWNER whose folder doesn't exist yet."""
         return bool(self.documents) and self.is_in_virtual
 
     @property
     def is_respelled(self) -> bool:
-        """Return whether the path has the entry's name with its accents in another encoding."""
+        """Return whether the path encodes accents differently from the entry's stored name."""
         stored = self.entry.name if self.entry else self.name
         return stored != self.name and name_key(stored) == name_key(self.name)
 
     @property
     def is_unused_name(self) -> bool:
-        """Return whether it is the name reserved for the folder with all shares, which is not listed."""
+        """Return whether this is the name reserved for the virtual shares folder, while that folder is unlisted."""
         return len(self.names) == 1 and self.is_in_virtual and not self.exists
 
     @property
@@ -130,7 +134,7 @@ class Place:
 
     @property
     def drive_id(self) -> str:
-        """Return the account in whose drive the path is, or "" if it is in none."""
+        """Return the ID of the account whose drive contains the path, or "" if there is none."""
         nearest = self.entry or self.folder
         return nearest.owner_id if nearest else ""
 
@@ -149,7 +153,10 @@ class Place:
         return self.entry
 
     def writable(self) -> Reached:
-        """Return the entry, or else its future folder. Raises: ParentMissing, ReadOnlyShare, DavRefused."""
+        """Return the entry or, if it doesn't exist yet, its parent folder.
+
+        Raises: ParentMissing, ReadOnlyShare, DavRefused.
+        """
         if nearest := self.entry or self.folder:
             return nearest.check_writable()
         if self.exists or self.is_in_virtual:
@@ -158,10 +165,13 @@ class Place:
 
 
 def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Place:
-    """Return what is at a path. Raises: Missing if the person's root folder is gone, ShareEnded for an app.
+    """Resolve a path.
 
-    `virtual` is the name of the folder with all shares. An own entry of that name is reached by its alias. With
-    `is_by_app`, ended shares still appear, so that a sync app does not delete its copy of them.
+    `virtual` is the name of the virtual shares folder. If the user has their own entry with that name, it's accessed
+    through its alias. With `is_by_app`, ended shares still appear, so that a sync app doesn't delete its local copy of
+    them.
+
+    Raises: Missing if the user's root folder is gone, ShareEnded for a sync app.
     """
     virtual = shared_name(person) if names and names[0].startswith(SHARED) else None
     if virtual:
@@ -174,7 +184,7 @@ def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Place:
 
 
 def place_of(person: Caller, entry: Reached) -> Place:
-    """Return the place at which the person sees an entry."""
+    """Return the path at which the user sees an entry."""
     names = entry.owner_names[entry.hidden :]
     virtual = shared_name(person)
     if not entry.is_own:
@@ -195,7 +205,7 @@ def _in_own_folder(person: Caller, names: Names) -> Place:
 
 
 def locate_to_change(person: Caller, *paths: Names, is_by_app: bool = False) -> list[Place]:
-    """Lock the drives that contain these paths, and return what is there now."""
+    """Lock the drives that contain these paths, then resolve the paths."""
     if is_postgres():
         found = [locate(person, names) for names in paths]
         tree.lock({person.account_id if place.documents else place.drive_id for place in found})
@@ -203,12 +213,15 @@ def locate_to_change(person: Caller, *paths: Names, is_by_app: bool = False) -> 
 
 
 def shared_name(person: Caller) -> str:
-    """Return the name of the folder with all shares, or "" if there is none. It stays reserved after the last share."""
+    """Return the name of the virtual shares folder, or "" if there is none.
+
+    The name stays reserved after the last share has ended.
+    """
     return "" if tree.is_confined(person) else share_names.folder_name(person.email)
 
 
 def own_alias(person: Caller, virtual: str) -> str:
-    """Return the name under which the person's own entry appears if it is called like the folder with all shares."""
+    """Return the alias for the user's own entry that has the same name as the virtual shares folder."""
     alias = f"{virtual} (own)"
 
     def is_taken(name: str) -> bool:
@@ -218,23 +231,23 @@ def own_alias(person: Caller, virtual: str) -> str:
 
 
 def shares(person: Caller, *, is_by_app: bool) -> Members:
-    """Return what the folder with all shares lists."""
+    """Return the contents of the virtual shares folder."""
     live = stamps.received(person)
     return Members(live, ended_shares.of(person, live) if is_by_app else [])
 
 
 def _among_shares(person: Caller, names: Names, found: Members) -> Place:
-    """Return what is at a path that begins with the folder of all shares: shared, shared/OWNER or shared/OWNER/NAME/….
+    """Resolve a path in the virtual shares folder: shared, shared/OWNER or shared/OWNER/NAME/...
 
-    `found` are the person's shares. A NAME that is no share may be an editor's temporary file beside a document that is
-    shared without its folder. Such a file lies in the person's own drive, see `shared_files`.
+    `found` contains the user's shares. A NAME that isn't a share may be an editor's temporary file next to a document
+    that was shared without its folder. Those files are stored in the user's own drive (see `shared_files`).
 
     Raises: ShareEnded.
     """
     if len(names) == 1:
         return Place(names, members=found or None, is_in_virtual=True)
     owner = name_key(names[1])
-    # A waiting share is listed nowhere above its owner's folder, but opens by its path.
+    # A pending share isn't listed anywhere above its owner's folder, but can still be opened by path.
     theirs = found.by_owner().get(owner) or Members(
         stamps.waiting_from(person.email, tree.without_nul(owner), now()), []
     )
@@ -259,9 +272,9 @@ def _own_place(person: Caller, names: Names) -> Place:
 
 
 def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> Place:
-    """Follow the names `steps` down from an entry, and return the result as the place with the full path `names`.
+    """Follow the segments in `steps` down from an entry, and return a `Place` with the full path `names`.
 
-    If only the last name is missing, the place has the folder in which it could be created.
+    If only the last segment is missing, the result includes the folder in which it could be created.
     """
     for number, name in enumerate(steps, 1):
         child = tree.live_child(entry_id, name)

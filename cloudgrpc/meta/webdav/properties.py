@@ -1,4 +1,4 @@
-"""Store dead properties. They belong to an entry, so they follow it through moves, versions and the trash."""
+"""Store dead properties. They belong to an entry, so they survive moves, new versions and the trash."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from cloudgrpc.meta.webdav.models import DavProperties
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-# The properties of one entry may have this size.
+# Maximum total size of one entry's properties.
 MAX_BYTES = 8 << 10
 
 
@@ -27,12 +27,12 @@ def of(entry_id: str) -> dict[str, str]:
 
 
 def of_each(entry_ids: Sequence[str]) -> dict[str, dict[str, str]]:
-    """Return properties by the entry's ID. Entries without any are left out."""
+    """Return properties keyed by entry ID, omitting entries that have none."""
     return {entry_id: json.loads(text) for entry_id, text in _contents(entry_ids)}
 
 
 def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
-    """Set properties, or remove those whose value is None. Raises: PropertiesTooLarge, PropertiesFull."""
+    """Set properties, removing any whose value is None. Raises: PropertiesTooLarge, PropertiesFull."""
     kept = {name: value for name, value in {**of(entry_id), **changes}.items() if value is not None}
     content = json.dumps(kept, ensure_ascii=False)
     if len(content.encode()) > MAX_BYTES:
@@ -43,9 +43,11 @@ def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
 
 
 def copy(source_id: str, copy_id: str) -> None:
-    """Give a new copy and its contents the properties of their originals. Raises: PropertiesFull.
+    """Copy properties from an entry and its descendants to their new copies.
 
-    The copies below `copy_id` have new IDs, so each is found by the path that its original has below `source_id`.
+    The copies under `copy_id` have new IDs, so each is looked up by its original's path relative to `source_id`.
+
+    Raises: PropertiesFull.
     """
     below = tree.entries_of(tree.below(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
     found = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
@@ -59,13 +61,13 @@ def copy(source_id: str, copy_id: str) -> None:
 
 
 def move(source_id: str, file_id: str) -> None:
-    """Replace the properties of a file by those of another in the same drive."""
+    """Replace a file's properties with those of another file in the same drive."""
     _replace(file_id, 0)
     DavProperties.update(entry=file_id).where(DavProperties.entry == source_id).execute()
 
 
 def _replace(entry_id: str, new_bytes: int) -> None:
-    """Remove an entry's properties, and count `new_bytes` in their place. Raises: PropertiesFull."""
+    """Remove an entry's properties and count `new_bytes` against the quota instead. Raises: PropertiesFull."""
     old_bytes = len((_content(entry_id) or "").encode())
     if new_bytes != old_bytes:
         quota.add(Entry.get_by_id(entry_id).account_id, Items(property_bytes=new_bytes - old_bytes))

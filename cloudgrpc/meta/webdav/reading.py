@@ -1,4 +1,4 @@
-"""Read what PROPFIND and GET report, and what an upload needs to know before it begins."""
+"""Read the data for PROPFIND and GET responses, and for the checks made before an upload starts."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ ENTRIES_PER_PAGE = 1000
 @dataclass(frozen=True)
 class ShownLock:
     lock: Lock
-    # This is the locked path, or the highest folder below it that the person sees.
+    # The locked path or, if the user can't see it, the highest folder below it that they can see.
     root: Names
 
 
@@ -43,33 +43,33 @@ class Resource:
     """A file or folder with its properties."""
 
     names: Names
-    # A virtual folder has no entry.
+    # None for a virtual folder.
     entry: File | Folder | None = None
     dead: Mapping[str, str] = field(default_factory=dict)
     locks: Sequence[ShownLock] = ()
-    # Only folders of the person's own drive have this, and only on request.
+    # Set only on request, and only for folders in the user's own drive.
     usage: StorageUsage | None = None
-    # Only files have checksums, and only on request.
+    # Set only on request, and only for files.
     checksums: str = ""
     # This field and the next are set only on request.
     is_favourite: bool = False
     has_link: bool = False
-    # The permission is as in `Reached`, or "" for a virtual folder.
+    # Same values as in `Reached`, or "" for a virtual folder.
     permission: str = ""
-    # This is `Entry.entry_number`. Virtual folders have a number, too.
+    # The `Entry.entry_number`. Virtual folders also have a number.
     number: int = 0
-    # For a folder, this is the size of all files below it. That of the root folder leaves the shares out.
+    # For a folder, the total size of all files under it. The root folder's size excludes shares.
     size_bytes: int = 0
-    # Only a folder has a stamp. It changes with anything below the folder, and that of the root folder also with the
-    # shares.
+    # Change token, set only for folders. It changes whenever anything under the folder does. The root folder's token
+    # also changes with the shares.
     stamp: str = ""
-    # Only the root folder has a fingerprint. Each restore of a backup changes it.
+    # Set only for the root folder. It changes every time a backup is restored.
     fingerprint: str = ""
 
 
 @dataclass(frozen=True)
 class Listing:
-    """All members of a folder at one moment. Further pages are compressed, because a client may read slowly."""
+    """A snapshot of a folder's contents. Pages after the first are compressed, as clients may read slowly."""
 
     first: list[Resource]
     packed: Sequence[bytes] = ()
@@ -82,7 +82,7 @@ class Listing:
 
 @dataclass(frozen=True)
 class UploadTarget:
-    # This is a folder, or the file to replace.
+    # The ID of the parent folder, or of the file to replace.
     parent_id: str
     drive_id: str
     is_new: bool
@@ -90,7 +90,10 @@ class UploadTarget:
 
 
 def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False) -> tuple[Place, Resource]:
-    """Return what is at the request's path, with checksums only if they are known. Raises: Missing, ConditionFailed."""
+    """Return the resource at the request's path, with checksums only if they're already known.
+
+    Raises: Missing, ConditionFailed.
+    """
     place = _existing(request)
     resource = resource_at(request.person, place, is_by_app=request.is_by_app)
     if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
@@ -102,12 +105,12 @@ def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False)
 
 
 def members(request: DavRequest, place: Place, usage: StorageUsage | None, *, with_digests: bool) -> Listing:
-    """Return all members of a folder. Sync apps delete what a list lacks, so it comes from one snapshot.
+    """List a folder from a single snapshot, because sync apps delete anything missing from a listing.
 
-    `place` is the folder as an earlier transaction found it. `usage` is the quota to report on each subfolder. All
-    pages are read now, and those after the first are kept compressed until the client reads them.
+    `place` is the folder as resolved by an earlier transaction. `usage` is the quota to report for each subfolder. All
+    pages are read up front, and all but the first are kept compressed until the client reads them.
 
-    Raises: Missing, also if another folder has taken the place.
+    Raises: Missing, including when a different folder is now at that path.
     """
     present = locate(request.person, place.names, is_by_app=request.is_by_app)
     if not present.exists or _entry_id(present) != _entry_id(place):
@@ -128,17 +131,22 @@ def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
 
 
 def upload_target(request: DavRequest) -> UploadTarget | None:
-    """Return where a PUT goes, or None if `writing.make_way_for_upload` must run first. Raises: as `target_at`."""
+    """Return the target of a PUT, or None if `writing.make_way_for_upload` must run first.
+
+    Raises: see `target_at`.
+    """
     place = locate(request.person, request.names, is_by_app=request.is_by_app)
     is_in_the_way = place.lacks_folder or place.is_unused_name or (request.makes_parents and place.lacks_parent)
     return None if is_in_the_way else target_at(request, place)
 
 
 def target_at(request: DavRequest, place: Place) -> UploadTarget:
-    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`.
+    """Return the target of a PUT.
 
-    If the conditions rely on a certain content (`pins_content`), the result has the file's present version number, or 0
-    for no file. The commit then fails if somebody else writes during the upload.
+    If the conditions expect specific content (`pins_content`), the result includes the file's current version number,
+    or 0 if there is no file. The commit then fails if someone else writes to the file during the upload.
+
+    Raises: NameTaken if the path is a folder, ConditionFailed, PathLocked, and anything `Place.writable` raises.
     """
     parent = place.writable()
     if place.entry and place.entry.is_folder:
@@ -154,10 +162,11 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
 
 
 def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
-    """Return how many bytes an upload may have, if a file keeps `keep` versions.
+    """Return the maximum upload size in bytes, given that each file keeps `keep` versions.
 
-    Anybody may use the free quota and the bytes of the versions that the upload pushes out. The owner may also use what
-    the drive would delete to make room: this file's versions, or with `auto_free` all trash and older versions.
+    Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use
+    whatever the drive would delete to free up space: this file's versions or, with `auto_free`, all trash and previous
+    versions.
     """
     usage = storage_use.storage_usage(target.drive_id)
     freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person, keep)
@@ -168,9 +177,9 @@ def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
 
 
 def lock_as_seen(lock: Lock, place: Place) -> ShownLock:
-    """Return a lock that covers the place, with its root as the person sees it."""
+    """Return a lock that covers the path, with the lock root as the user sees it."""
     levels_up = place.lock_path.count("/") - lock.path.count("/")
-    # In another person's drive, the highest visible path is shared/OWNER/NAME, which has three names.
+    # In another user's drive, the highest visible path is shared/OWNER/NAME, which has three segments.
     top = 3 if place.entry and not place.entry.is_own else 0
     return ShownLock(lock, place.names[: max(top, len(place.names) - levels_up)])
 
@@ -190,10 +199,10 @@ def _entry_id(place: Place) -> str:
 def _pages(
     request: DavRequest, place: Place, folder: Reached, usage: StorageUsage | None, *, with_digests: bool
 ) -> Iterator[list[Resource]]:
-    """Yield the members of a real folder in pages, each with its locks, dead properties and permission.
+    """Yield a real folder's entries in pages, each entry with its locks, dead properties and permission.
 
-    The first page of the root folder also has the virtual folder with all shares, and an own entry of that name appears
-    under its alias. In a read-only share, a member that is itself shared for writing is reported as writable.
+    The root folder's first page also includes the virtual shares folder, and the user's own entry with that name
+    appears under its alias. In a read-only share, an entry that is itself shared for editing is reported as writable.
     """
     person = request.person
     near = locks.near(place)
@@ -230,7 +239,7 @@ def _pages(
 
 
 def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resource:
-    """Fill in a resource's permission, number, size and stamp. The stamp also changes with the permission."""
+    """Set a resource's permission, number, size and change token. The token also depends on the permission."""
     resource.permission = permission
     resource.number = entry.entry_number
     resource.size_bytes = entry.size_bytes
@@ -240,10 +249,10 @@ def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resour
 
 
 def resource_at(person: Caller, place: Place, *, is_by_app: bool = False) -> Resource:
-    """Return what is at a place that exists.
+    """Return the resource at an existing path.
 
-    The root folder's stamp also covers the shares, so that a sync app notices changes in them. With `is_by_app`, that
-    includes the ended shares.
+    The root folder's change token also covers the shares, so that sync apps notice changes in them. With `is_by_app`,
+    that includes ended shares.
     """
     if place.entry is None:
         return _virtual(place.names, place.members or Members([], []), stamps.fingerprint())
@@ -261,7 +270,7 @@ def resource_at(person: Caller, place: Place, *, is_by_app: bool = False) -> Res
 
 
 def _virtual(names: Names, shares: Members, fingerprint: str) -> Resource:
-    """Return the folder with all shares, or with those of one owner."""
+    """Return the virtual folder that contains all shares, or one owner's shares."""
     return Resource(
         names,
         number=(shares.live or shares.ended)[0].owner_number if len(names) > 1 else stamps.SHARED_NUMBER,
@@ -271,10 +280,13 @@ def _virtual(names: Names, shares: Members, fingerprint: str) -> Resource:
 
 
 def _ended(person: Caller, names: Names, share: Ended) -> Resource:
-    """Return an ended share. Its new stamp makes an app ask for it, and the refusal makes the app leave it alone."""
+    """Return the resource for an ended share.
+
+    Its new change token makes a sync app request it, and the resulting rejection makes the app leave it alone.
+    """
     stamp = stamps.digest("ended", share.entry_id)
     moment = person.created_at
-    # A file is not listed as empty, which an app could make true without asking.
+    # Don't report the file as empty, or a sync app could empty its local copy without making a request.
     file = File("", "", share.name, 1, UNKNOWN_TYPE, "", 1, moment, moment, False, False, stamp)
     entry = None if share.is_folder else file
     return Resource((*names, share.name), entry, permission="write", number=share.entry_number, stamp=stamp)
@@ -291,7 +303,7 @@ def _virtual_members(person: Caller, names: Names, shares: Members) -> list[Reso
         name: entry_id for name, entry_id in shared_ids.items() if not shared_files.is_hidden(person, entry_id)
     }
 
-    # An editor that saves a shared document puts temporary files beside it, and must find them in the list.
+    # Editors create temporary files next to a shared document while saving, and need to see them in the listing.
     documents = shared_files.editable(person, shared_ids.values())
     if documents:
         owner = names[1]

@@ -1,8 +1,9 @@
-"""Let editors save a file that is shared without its folder.
+"""Let editor applications save a file that was shared without its folder.
 
-Editors create files beside a document, and rename or delete it on the way. Nothing of that reaches the owner's drive.
-Temporary files in shared/OWNER lie in the guest's own folder .editing/OWNER. A document that an editor takes away stays
-where it is, and only looks absent to that key until it is written again, or for a moment at most.
+While saving, editors create files next to the document, and rename or delete the document itself. None of that reaches
+the owner's drive. Temporary files in shared/OWNER are stored in the guest's own .editing/OWNER folder. A document that
+an editor renames or deletes stays where it is. It's only hidden from that access key, until it's written again or a
+short timeout passes.
 """
 
 from __future__ import annotations
@@ -26,27 +27,33 @@ MAX_LISTED = 1000
 
 
 def editable(person: Person, entry_ids: Iterable[str]) -> tuple[str, ...]:
-    """Return those of the shared entries that are files which the person may write."""
+    """Filter shared entries down to the files that the user can edit."""
     query = Share.select(Share.entry).join(Entry).where(Share.email == person.email, Share.permission == "write")
     files = {entry_id for (entry_id,) in rows(query.where(Entry.kind == "file"))}
     return tuple(entry_id for entry_id in entry_ids if entry_id in files)
 
 
 def is_for_saving(name: str, shares: Mapping[str, str], documents: Iterable[str]) -> bool:
-    """Return whether a name looks like an editor's. Any other file would seem delivered to the owner, and is not."""
+    """Return whether a name looks like one that an editor uses while saving.
+
+    Any other file would appear to have been delivered to the owner when it hadn't.
+    """
     wanted = set(documents)
     return is_temporary(name) or any(one in name for one, entry_id in shares.items() if entry_id in wanted)
 
 
 def folder_id(person: Person, owner: str) -> str | None:
-    """Return the folder for the temporary files beside an owner's documents, if it exists."""
+    """Return the ID of the folder for temporary files next to an owner's documents, if it exists."""
     top = tree.live_child(person.root_id, EDITING)
     folder = tree.live_child(top.entry_id, owner) if top else None
     return folder.entry_id if folder and folder.kind == "folder" else None
 
 
 def make_folder(person: Person, owner: str, limits: Limits) -> None:
-    """Create that folder. The caller must have locked the person's drive. Raises: as `changes.make_folder`."""
+    """Create the folder for temporary files. The caller must have locked the user's drive.
+
+    Raises: see `changes.make_folder`.
+    """
     parent_id = person.root_id
     for name in (EDITING, owner):
         found = tree.live_child(parent_id, name)

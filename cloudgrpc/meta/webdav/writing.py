@@ -1,6 +1,7 @@
-"""Make the changes that WebDAV requests. Each is one transaction, together with the check of conditions and locks.
+"""Apply the changes made by WebDAV requests.
 
-All raise ConditionFailed and PathLocked, what `Place` raises, and the errors of the same change by ID.
+Each change runs in a single transaction together with its condition and lock checks. Every function can raise
+ConditionFailed, PathLocked, anything `Place` raises, and the errors of the equivalent ID-based operation.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import ShownLock, UploadTarget
 
-# This lease is for an upload that begins and ends in one transaction.
+# The lease for an upload that starts and finishes in a single transaction.
 EMPTY_LEASE_US = 60_000_000
 
 
@@ -44,16 +45,16 @@ EMPTY_LEASE_US = 60_000_000
 class Destination:
     names: Names
     may_replace: bool
-    # This is the type that the destination's name suggests.
+    # The MIME type guessed from the destination's name.
     mime_type: str
-    # A folder is copied with its contents.
+    # Whether a folder is copied with its contents.
     is_deep: bool = True
     # The finished copy of a large folder, when the request runs for the second time.
     draft: Draft | None = None
 
 
 def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> Written:
-    """Create a folder for MKCOL. Return its number and whether the person owns it, for the reply to a sync app."""
+    """Create a folder for MKCOL, and return its number and whether the user owns it, which sync apps need."""
     (place,) = _locate_to_create(request, limits)
     check_spelling(request, place)
     if place.entry or place.exists:
@@ -66,9 +67,9 @@ def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> 
 
 
 def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
-    """Create what the path of a PUT still lacks, and return where the upload goes, as `reading.upload_target` does.
+    """Create any folders that a PUT still needs, and return its target, like `reading.upload_target`.
 
-    That may be the missing parents, if the request asks for them, or the folder for an editor's temporary files.
+    These are either the missing parents, if the request asks for them, or the folder for an editor's temporary files.
     """
     for length in range(1, len(request.names)) if request.makes_parents else ():
         parent = replace(request, names=request.names[:length], conditions=NO_CONDITIONS)
@@ -78,7 +79,7 @@ def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
 
 
 def reserve(request: DavRequest, mime_type: str, limits: Limits) -> tuple[str, bool]:
-    """Hold a name for content that comes later. Return the ETag of the file there, and whether the name was free."""
+    """Reserve a name for content that arrives later. Return the file's ETag and whether the name was free."""
     (place,) = _locate_to_create(request, limits)
     target_at(request, place)
     if not place.exists:
@@ -90,13 +91,14 @@ def reserve(request: DavRequest, mime_type: str, limits: Limits) -> tuple[str, b
 def delete(request: DavRequest, limits: Limits, *, is_retry: bool = False) -> None:
     """Move an entry to the trash. See `saves.delete` and `shared_files` for the exceptions.
 
-    `is_retry`: the key's upload to this path has just failed. rclone then deletes the file, and sends it again.
+    `is_retry` means that this access key's upload to the path has just failed. In that case, rclone deletes the file
+    and uploads it again.
     """
     (place,) = locate_to_change(request.person, request.names, is_by_app=request.is_by_app)
     place.existing()
     check_conditions(request, place)
-    # An editor that saves a file which is shared without its folder deletes it on the way. The file then only looks
-    # absent to this key, and stays in its owner's drive.
+    # An editor may delete a file while saving it. If the file was shared without its folder, only hide it from this
+    # access key, and leave it in the owner's drive.
     if place.is_lone_share and shared_files.is_saving(request.person, place.names[1]):
         _hide(request, place)
     else:
@@ -107,7 +109,10 @@ def delete(request: DavRequest, limits: Limits, *, is_retry: bool = False) -> No
 
 
 def charge_for(request: DavRequest, to: Destination) -> gate.Charge | None:
-    """Return what a copy or move costs the owner's daily allowance, or None if it is free. This changes nothing."""
+    """Return the cost of a copy or move to the owner's daily allowance, or None if it's free.
+
+    This has no side effects.
+    """
     if not gate.is_invited(request.person):
         return None
     source = locate(request.person, request.names).entry
@@ -127,26 +132,27 @@ def copy(request: DavRequest, to: Destination, limits: Limits) -> bool:
 def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
     """Move an entry, and return whether it replaced another.
 
-    Editors save by moving a temporary file over the document, which must keep its versions and shares. So that move
-    only passes the content on. One to another drive is a copy, and the original goes to the trash.
+    Editors save by moving a temporary file over the document, which must keep its versions and shares, so that kind of
+    move only transfers the content. A move to another drive makes a copy and sends the original to the trash.
 
-    An app's move out of a share is only a copy. An app moves a whole share file by file, which would empty it.
+    When a sync app moves something out of a share, it's only copied. Apps move a whole share one file at a time, which
+    would empty it.
     """
     source, target = _locate_to_create(request, limits, to.names)
-    # The app on a Mac asks to move an entry to another spelling of its own name.
+    # The Mac app requests moves to a different encoding of the entry's own name.
     if request.is_by_app and source.entry == target.entry and target.is_respelled:
         check_conditions(request, source)
         changes.move(request.person, _release(request, source).entry_id, changes.Move(None, target.name), limits)
         return False
     _make_way(request, source, target, to)
-    # An editor renames a file that is shared without its folder to a backup name. The backup becomes a copy in the
-    # person's own drive, and the original only looks absent until it is written again.
+    # An editor is renaming a file that was shared without its folder to a backup name. Make the backup a copy in the
+    # user's own drive, and hide the original until it's written again.
     if source.is_lone_share and source.existing().entry_id in target.documents:
         _hide(request, source)
         _copy(request, source, target, to, limits)
     elif request.is_by_app and _leaves_share(source, target):
         _copy(request, source, target, to, limits)
-        # The new stamp makes the app fetch the original again.
+        # A new change token makes the app download the original again.
         stamps.touch(source.existing().entry_id)
     elif _becomes_version(source, target):
         saves.overwrite(request.person, _release(request, source), target.writable(), limits, is_move=True)
@@ -167,15 +173,17 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
 def patch(
     request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None
 ) -> None:
-    """Change dead properties, the time of change, and the person's mark. Raises: PropertiesTooLarge.
+    """Update an entry's dead properties, modification time and the user's favourite flag.
 
-    Dead properties are those that clients store and the gateway does not interpret. A value None in `dead` removes one.
-    The mark says whether the entry is a favourite. None leaves `modified_ns` or `is_favourite` as it is.
+    Dead properties are stored by clients and aren't interpreted by the gateway. A None value in `dead` removes that
+    property. Pass None for `modified_ns` or `is_favourite` to leave it unchanged.
+
+    Raises: PropertiesTooLarge.
     """
     if is_favourite is not None:
         entry_id = locate(request.person, request.names).existing().entry_id
         favourites.mark(request.person, entry_id, is_favourite=is_favourite)
-        # Setting only the mark needs no permission to write.
+        # Changing only the favourite flag doesn't require write permission.
         if not dead and modified_ns is None:
             return
     (place,) = locate_to_change(request.person, request.names)
@@ -189,7 +197,7 @@ def patch(
 
 
 def lock(request: DavRequest, terms: LockTerms, mime_type: str, limits: Limits) -> tuple[ShownLock, bool]:
-    """Lock a path. Return the lock, and whether a placeholder was created because nothing was there."""
+    """Lock a path. Return the lock, and whether a placeholder was created because the path didn't exist."""
     (place,) = _locate_to_create(request, limits)
     place.writable()
     check_conditions(request, place)
@@ -200,7 +208,7 @@ def lock(request: DavRequest, terms: LockTerms, mime_type: str, limits: Limits) 
 
 
 def refresh(request: DavRequest, seconds: int) -> ShownLock:
-    """Let the lock that the request names last this long from now."""
+    """Refresh the lock named in the request so that it expires `seconds` from now."""
     (place,) = locate_to_change(request.person, request.names)
     place.writable()
     check_conditions(request, place)
@@ -212,12 +220,12 @@ def refresh(request: DavRequest, seconds: int) -> ShownLock:
 
 
 def unlock(request: DavRequest, token: str) -> None:
-    """End a lock. The drive's owner may also end those of others. Raises: LockUnknown."""
+    """Release a lock. The drive's owner can also release other users' locks. Raises: LockUnknown."""
     (place,) = locate_to_change(request.person, request.names)
     found = next((one for one in locks.near(place) if one.token == token and one.covers(place.lock_path)), None)
     if found is None:
         raise LockUnknown(path=place.path)
-    # The lock can lie above the root of an access key that is confined to a folder.
+    # The lock may be above the root of an access key that is restricted to a folder.
     is_above_root = place.lock_path.count("/") - found.path.count("/") > len(place.names)
     if is_above_root or request.person.account_id not in {found.holder_id, place.drive_id}:
         raise PathLocked(path=place.path)
@@ -225,11 +233,10 @@ def unlock(request: DavRequest, token: str) -> None:
 
 
 def _locate_to_create(request: DavRequest, limits: Limits, *destination: Names) -> list[Place]:
-    """Lock the drives, and return the places of the request's path and its destination. The last may get a new entry.
+    """Lock the drives and resolve the request's path and destination, ready to create an entry at the last.
 
-    Two cases need preparing. An editor's temporary file beside a shared document needs its folder in the person's own
-    drive. And if the person wants the name that is reserved for the folder with all shares, and has no shares, that
-    folder takes another name.
+    Two cases need preparation. An editor's temporary file next to a shared document needs a folder in the user's own
+    drive. And if a user with no shares wants the name reserved for the virtual shares folder, that folder is renamed.
     """
     person = request.person
     found = locate_to_change(person, request.names, *destination, is_by_app=request.is_by_app)
@@ -243,10 +250,10 @@ def _locate_to_create(request: DavRequest, limits: Limits, *destination: Names) 
 
 
 def _hold_name(request: DavRequest, place: Place, mime_type: str, limits: Limits) -> None:
-    """Put a placeholder at a free name.
+    """Create a placeholder at an unused name.
 
-    A placeholder is an empty file whose version the first real content replaces. A shared file that only looks absent
-    during a save needs none, and appears again instead.
+    A placeholder is an empty file whose version is replaced by the first real content. A shared file that is only
+    hidden during a save doesn't need a placeholder, and is unhidden instead.
     """
     nearest = place.writable()
     if place.is_hidden:
@@ -260,13 +267,16 @@ def _hold_name(request: DavRequest, place: Place, mime_type: str, limits: Limits
 
 
 def _end_steps(request: DavRequest, left: Place) -> None:
-    """Let no later file continue one that a sync app took from its name, because apps save with one PUT."""
+    """Stop a later file from being treated as the next version of one that a sync app moved or deleted.
+
+    Sync apps save with a single PUT, so this is never part of a multi-step save.
+    """
     if request.is_by_app and not left.is_lone_share:
         vacated_names.forget(left.existing().entry_id)
 
 
 def _hide(request: DavRequest, place: Place) -> None:
-    """Let a file that is shared without its folder look absent to this key for a moment, and end its locks."""
+    """Briefly hide a file that was shared without its folder from this access key, and release its locks."""
     entry = place.existing().check_writable()
     check_unlocked(request, place)
     locks.remove_within(place)
@@ -274,7 +284,7 @@ def _hide(request: DavRequest, place: Place) -> None:
 
 
 def _release(request: DavRequest, place: Place) -> Reached:
-    """Check that an entry may leave its path, and end its locks."""
+    """Check that an entry can be removed from its path, and release its locks."""
     if not place.names:
         raise DavRefused(path=place.path, reason="it's the root folder")
     entry = place.existing().check_movable("path")
@@ -284,7 +294,7 @@ def _release(request: DavRequest, place: Place) -> Reached:
 
 
 def _fill_type(request: DavRequest, to: Destination) -> None:
-    """Give a file that was uploaded under a temporary name the type of its final name, which previews need."""
+    """Set the MIME type of a file uploaded under a temporary name from its final name, as previews need it."""
     moved = locate(request.person, to.names).entry
     if moved and moved.version_id:
         is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
@@ -300,9 +310,9 @@ def _becomes_version(source: Place, target: Place) -> bool:
 
 
 def _make_way(request: DavRequest, source: Place, target: Place, to: Destination) -> None:
-    """Check the destination of a copy or move, and move an entry that is in the way to the trash.
+    """Check the destination of a copy or move, and move any entry that is in the way to the trash.
 
-    A file that another file replaces stays, because it gets that content as a new version.
+    A file being replaced by another file is kept, because the new content becomes its next version.
     """
     source.existing()
     nearest = target.writable()
@@ -323,9 +333,9 @@ def _folder_id(place: Place) -> str:
 
 
 def _copy(request: DavRequest, source: Place, target: Place, to: Destination, limits: Limits) -> None:
-    """Copy the source to a destination that `_make_way` has checked. An existing file there gets a new version.
+    """Copy the source to a destination already checked by `_make_way`. An existing file gets a new version.
 
-    Without `to.is_deep`, the copy of a folder is empty. Dead properties are copied too.
+    Unless `to.is_deep` is true, a folder is copied without its contents. Dead properties are copied too.
     """
     entry = source.existing()
     folder_id = _folder_id(target)

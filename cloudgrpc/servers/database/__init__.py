@@ -1,1 +1,1 @@
-"""Subcommands of `admin` that work on the database while no gateway runs."""
+"""The `admin` subcommands that work on the database while no gateway is running."""

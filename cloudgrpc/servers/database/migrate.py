@@ -1,4 +1,4 @@
-"""Copy the SQLite database of a data folder to PostgreSQL, and compare every row."""
+"""Copy a data folder's SQLite database to PostgreSQL, and verify every row."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ GOES_ON = "The rows copied so far have been kept. Run the same command again to 
 
 @dataclass(frozen=True)
 class Copied:
-    # This run has copied this many rows. An interrupted run may have copied others before.
+    # The number of rows copied by this run, excluding any copied by an earlier, interrupted run.
     rows: int
     copying_s: float
     comparing_s: float
@@ -72,9 +72,9 @@ def _target(config: Config, url: str | None) -> settings.Database:
 
 
 def _copy(source: Source, target: settings.Database, path: Path, args: argparse.Namespace) -> int | None:
-    """Show source and target, ask for confirmation, then copy and compare the rows, and print the next steps.
+    """Show the source and target, ask for confirmation, copy and verify the rows, and print the next steps.
 
-    An interrupted copy is continued, unless --restart is given.
+    An interrupted copy is resumed unless --restart is given.
     """
     counts = {heading.table: source.count(heading) for heading in source.headings}
     print(f"from  SQLite in {path}\n      {sum(counts.values()):,} rows in {len(counts)} tables")
@@ -100,9 +100,9 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
 
 
 def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
-    """Copy the remaining rows in batches, compare all rows, and only then create indexes and foreign keys.
+    """Copy the remaining rows in batches, verify all rows, and only then create indexes and foreign keys.
 
-    `counts`: the rows of each table. `before`: the rows that an interrupted run has copied already.
+    `counts` is the row count of each table. `before` is the number of rows already copied by an interrupted run.
     """
     total = max(sum(counts.values()), 1)
     done = before

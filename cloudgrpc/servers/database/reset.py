@@ -53,9 +53,9 @@ def run(config: Config, args: argparse.Namespace) -> None:
 
 @contextlib.contextmanager
 def _alone(config: Config, description: str) -> Iterator[None]:
-    """Keep gateways from opening an SQLite database by locking its data folder.
+    """Lock the data folder to stop gateways from opening its SQLite database.
 
-    PostgreSQL needs no lock: `resetting.check_unused` detects gateways by their database connections.
+    PostgreSQL doesn't need a lock, because `resetting.check_unused` detects gateways by their database connections.
     """
     if config.database.host:
         yield

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay, Config
 
-# The sandbox must never listen on another address, because everybody who reaches it can buy storage without paying.
+# The sandbox must never listen on any other address, because anyone who can reach it can get storage without paying.
 HOST = "127.0.0.1"
 
 WEBHOOK_PATH = "/webhooks/campay"
@@ -27,7 +27,7 @@ JOURNAL = "campay_sandbox.jsonl"
 
 @dataclass(frozen=True)
 class Keys:
-    """The credentials that the gateway and the sandbox share. `are_new`: at least one was generated."""
+    """The credentials shared by the gateway and the sandbox. `are_new` is true if any were generated."""
 
     username: str
     password: str
@@ -36,12 +36,18 @@ class Keys:
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
-    """Run the sandbox until a signal stops it. `args`: port, webhook (a URL or None), exit_with_parent."""
+    """Run the sandbox until it's stopped by a signal.
+
+    `args` provides port, webhook (a URL or None) and exit_with_parent.
+    """
     run_async(serve(config, args.port, args.webhook, exit_with_parent=args.exit_with_parent))
 
 
 async def serve(config: Config, port: int, webhook: str | None = None, *, exit_with_parent: bool = False) -> None:
-    """Run the sandbox until a signal stops it. `port`: 0 for any free port. Raises: PortInUse, LocalFile."""
+    """Serve the sandbox until it's stopped by a signal. Pass 0 as `port` to use any free port.
+
+    Raises: PortInUse, LocalFile.
+    """
     stop = stop_event()
     keys = keys_of(config.campay)
     webhook_url = webhook or _gateway_webhook(config)
@@ -65,7 +71,7 @@ async def serve(config: Config, port: int, webhook: str | None = None, *, exit_w
 
 
 def keys_of(campay: Campay) -> Keys:
-    """Return the configured credentials. Generate random ones for those that are missing."""
+    """Return the configured credentials, generating random values for any that are missing."""
     return Keys(
         campay.username or f"sandbox-{secrets.token_hex(4)}",
         campay.password or secrets.token_urlsafe(18),

@@ -1,8 +1,8 @@
-"""Run other subcommands of this program as child processes: start, watch, restart and stop them.
+"""Start, monitor, restart and stop other subcommands of this program as child processes.
 
 A child's stderr goes to its log file. Its stdout is read line by line and never logged, because the gateway prints
-sign-in codes there. Its stdin is a pipe that closes when this process ends. The child then stops, even if this process
-was killed.
+sign-in codes there. Its stdin is a pipe that closes when this process exits, so the child stops even if this process is
+killed.
 """
 
 from __future__ import annotations
@@ -25,24 +25,24 @@ from cloudgrpc.system import executable
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-# This many lines of a failed child's log are shown to the user.
+# The number of log lines to show when a child fails.
 LOG_TAIL = 5
 
-# A child may take this long to stop before it is killed.
+# How long a child has to stop before it's killed.
 STOP_S = 5.0
 
-# The pause before a restart grows between these limits while a child keeps failing.
+# The bounds of the restart backoff, which grows while a child keeps failing.
 FIRST_PAUSE_S = 1.0
 LONGEST_PAUSE_S = 30.0
 
-# A child that ran this long before it failed is restarted after the shortest pause again.
+# The backoff is reset if a child ran for this long before failing.
 STEADY_S = 60.0
 
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 
 
 def typed_command() -> str:
-    """Return the command with which the user started this program, to print it in instructions."""
+    """Return the command that the user ran to start this program, for use in printed instructions."""
     script = CHECKOUT / "scripts" / "run.py"
     started_as = Path(sys.argv[0])
     if getattr(sys, "frozen", False):
@@ -58,7 +58,7 @@ def typed_command() -> str:
 
 
 class Child:
-    """One child process. `on_line(line)` gets each line of its standard output."""
+    """A child process. `on_line(line)` is called for each line of its standard output."""
 
     def __init__(
         self,
@@ -76,7 +76,7 @@ class Child:
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0
         self._pause_s = FIRST_PAUSE_S
-        # This is false before the first start, and after a deliberate stop.
+        # False before the first start and after a deliberate stop.
         self.is_wanted = False
 
     def start(self) -> None:
@@ -91,14 +91,14 @@ class Child:
                 stderr=log,
                 text=True,
                 errors="replace",
-                # Ctrl-C reaches only this process, which then stops the children.
+                # This way, Ctrl-C only reaches the parent, which then stops the children.
                 start_new_session=True,
             )
         threading.Thread(target=self._read, args=(self._process,), name=f"{self.name}-stdout", daemon=True).start()
 
     @property
     def death(self) -> str:
-        """Return how the child ended, or "" while it runs or before its first start."""
+        """Describe how the child exited, or return "" if it's running or hasn't been started."""
         code = self._process.poll() if self._process else None
         if code is None:
             return ""
@@ -106,11 +106,11 @@ class Child:
 
     @property
     def may_start(self) -> bool:
-        """Return whether the pause before the next restart is over."""
+        """Return whether the restart backoff has elapsed."""
         return time.monotonic() - self._started_at >= self._pause_s
 
     def start_again(self) -> None:
-        """Restart the child now, and set the pause before the next restart, which doubles while it keeps failing."""
+        """Restart the child now and update the backoff, which doubles while the child keeps failing."""
         ran_s = time.monotonic() - self._started_at
         self._pause_s = FIRST_PAUSE_S if ran_s > STEADY_S else min(self._pause_s * 2, LONGEST_PAUSE_S)
         self.start()
@@ -121,7 +121,7 @@ class Child:
         return []
 
     def kill(self) -> None:
-        """Kill the child without warning, as a power failure would. It is not restarted."""
+        """Kill the child abruptly, as a power failure would. It won't be restarted."""
         self.is_wanted = False
         if self._process:
             self._process.kill()

@@ -1,4 +1,4 @@
-"""Create the certificate authority of a demo cluster, and the join codes for which nodes get certificates."""
+"""Create a demo cluster's certificate authority (CA), and the join codes that nodes exchange for certificates."""
 
 from __future__ import annotations
 
@@ -26,24 +26,24 @@ CALL_S = 10.0
 
 
 def is_wanted(is_requested: bool, folder: Path) -> bool:
-    """Return whether the cluster uses TLS: because the user asked for it, or because certificates exist already.
+    """Return whether the cluster uses TLS, either because it was requested or because certificates exist.
 
-    A cluster with certificates must never return to plaintext.
+    A cluster with certificates must never fall back to plaintext.
     """
     return is_requested or (folder / FOLDER / KEY_FILE).exists()
 
 
 def cluster_port_of(folder: Path) -> int | None:
-    """Return the gateway's port for nodes, as stored when nodes joined. Return None if no node has joined."""
+    """Return the gateway's cluster port as recorded when nodes joined, or None if no node has joined."""
     joined = read_joined(folder / FOLDER)
     return joined.cluster_port if joined else None
 
 
 class DemoTrust:
-    """The certificates of a demo cluster.
+    """A demo cluster's certificates.
 
-    The constructor creates the authority and the gateway's certificate if they do not exist. `config` must name the
-    demo cluster's data folder.
+    The constructor creates the CA and the gateway's certificate if they don't exist. `config` must point to the demo
+    cluster's data folder.
 
     Raises: SettingsWrong, LocalFile.
     """
@@ -57,7 +57,7 @@ class DemoTrust:
 
     @property
     def people(self) -> rpc.Tls:
-        """Return the TLS settings for clients: they trust the cluster's authority but have no certificate."""
+        """Return the TLS settings for clients, which trust the cluster's CA but have no certificate."""
         return rpc.Tls(b"", b"", self._roots)
 
     @property
@@ -67,23 +67,23 @@ class DemoTrust:
         return self._gateway.tls
 
     def code_file(self, node_id: str) -> Path | None:
-        """Return the path of the file with a node's join code, or None if the node has joined already."""
+        """Return the path of a node's join code file, or None if the node has already joined."""
         joined = Credentials(self._folder, node_identity(node_id)).is_certified
-        # A node whose folder is missing joins again as a new node, because its old certificate may have been revoked.
+        # If a node's folder is missing, it rejoins as a new node, because its old certificate may have been revoked.
         is_known = (self._config.data_folder / f"node_storage_{node_id}").exists()
         return None if joined and is_known else self._folder / f"{node_id}.code"
 
     def invite(self, address: str, node_ids: list[str]) -> None:
-        """Get join codes from the running gateway for all nodes that have not joined yet, and write them to files.
+        """Get a join code from the running gateway for each node that hasn't joined, and write it to a file.
 
         Raises: the gateway's errors.
         """
-        # The call uses the TLS settings of an ordinary client, and the admin key authorizes it.
+        # Connect as a regular client. The admin key authorises the request.
         credentials = rpc.channel_credentials(self.people)
         with grpc.secure_channel(address, credentials, options=rpc.CHANNEL_OPTIONS) as channel:
             for node_id in node_ids:
                 path = self.code_file(node_id)
-                # The node has joined already.
+                # The node has already joined.
                 if path is None:
                     continue
                 key = shared_secret(self._config, ADMIN)
@@ -97,6 +97,6 @@ class DemoTrust:
                     file.write(code + "\n")
 
     def tidy(self) -> None:
-        """Delete the files with join codes. No node needs them after it has joined."""
+        """Delete the join code files, which nodes don't need once they've joined."""
         for path in self._folder.glob("*.code"):
             path.unlink(missing_ok=True)

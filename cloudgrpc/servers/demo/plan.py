@@ -1,4 +1,4 @@
-"""Choose the folder and ports of a demo cluster, and the environment variables of its processes."""
+"""Choose a demo cluster's folder and ports, and the environment variables for its processes."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ HOST = "127.0.0.1"
 MAX_NODES = 50
 FIRST_NODE_PORT = 9001
 
-# The port for nodes is the gateway's port + 4. HTTP uses + 1, and the payment sandbox + 2.
+# The cluster port (for nodes) is the gateway's port + 4. HTTP uses + 1, and the payment sandbox + 2.
 CLUSTER_OFFSET = 4
 
 # A node's HTTP port is its gRPC port + 100, such as 9101 for 9001.
 NODE_HTTP_OFFSET = 100
 
-# Settings that a demo cluster shortens from minutes to seconds, unless the user configured them.
+# Intervals that a demo cluster shortens from minutes to seconds, unless the user has configured them.
 DEMO = {("upkeep", "repair_delay_s"): 10.0, ("links", "digest_s"): 5.0, ("cluster", "proof_s"): 60.0}
 SELF_TEST = {
     ("cluster", "heartbeat_s"): 1.0,
@@ -41,18 +41,18 @@ SELF_TEST = {
 
 @dataclass(frozen=True)
 class Plan:
-    """The data folder and all ports of a demo cluster."""
+    """A demo cluster's data folder and ports."""
 
     folder: Path
     gateway_port: int
     node_ports: dict[str, int]
     http_port: int
-    # This is the port of the page for browsers, or 0 if there is no page.
+    # The web app's port, or 0 if the web app is disabled.
     web_port: int
     node_http_ports: dict[str, int]
-    # With None no sandbox runs, and the settings decide how payments work.
+    # None if no sandbox runs, in which case the settings determine how payments work.
     sandbox_port: int | None
-    # This is the gateway's port for nodes with certificates, or None if the cluster uses plaintext.
+    # The gateway's port for nodes with certificates, or None if the cluster uses plaintext.
     cluster_port: int | None
 
     @property
@@ -72,7 +72,7 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         raise UsageWrong(
             reason=f"--self-test kills a node, so it needs more than {config.cluster.replication_factor} nodes"
         )
-    # A self-test takes any free ports, so that it can run beside another cluster.
+    # A self-test uses random free ports so that it can run alongside another cluster.
     free = bool(args.self_test)
     gateway_port = args.gateway_port or (_free_port() if free else config.gateway.port)
     first = args.node_port or FIRST_NODE_PORT
@@ -87,10 +87,10 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         rpc.check_port(HOST, port, flag)
     if len({gateway_port, *ports.values()}) <= len(ports):
         raise UsageWrong(reason="--gateway-port conflicts with a node's port")
-    # Users never type the following ports, so any free port will do if the usual one is taken.
+    # Users never have to type the remaining ports, so any free port will do if the usual one is taken.
     taken = {gateway_port, *ports.values()}
     http_port = config.http.port or _port_near(gateway_port + 1, taken)
-    # A gateway with PostgreSQL refuses to start with the sandbox.
+    # A gateway that uses PostgreSQL refuses to start with the sandbox.
     has_sandbox = not config.campay.mode and not config.database.host
     taken.add(http_port)
     web_port = 0 if free else config.web.port
@@ -118,7 +118,9 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
 def _cluster_port(args: argparse.Namespace, folder: Path, usual: int, taken: set[int]) -> int | None:
     """Return the gateway's port for nodes with certificates, or None for plaintext.
 
-    Nodes that have joined stored this port, so it must stay the same. Raises: PortInUse, SettingsWrong.
+    Nodes store this port when they join, so it must not change afterwards.
+
+    Raises: PortInUse, SettingsWrong.
     """
     if not credentials.is_wanted(args.tls, folder):
         return None
@@ -130,7 +132,7 @@ def _cluster_port(args: argparse.Namespace, folder: Path, usual: int, taken: set
 
 
 def _port_near(wanted: int, taken: set[int]) -> int:
-    """Return the wanted port, or any free port if it is taken."""
+    """Return the preferred port if it's available, or else any free port."""
     if wanted not in taken and wanted <= 65535:
         with contextlib.suppress(CloudError):
             rpc.check_port(HOST, wanted, "")
@@ -145,9 +147,9 @@ def _free_port() -> int:
 
 
 def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, str]:
-    """Return the environment variables that give the child processes their ports and the demo's short intervals.
+    """Return the environment variables that set the child processes' ports and shortened intervals.
 
-    An interval is shortened only if the user has left it at its default.
+    An interval is only shortened if the user has left it at its default.
     """
     defaults = {"cluster": Cluster(), "links": Links(), "upkeep": Upkeep()}
     wanted = {**DEMO, **(SELF_TEST if is_self_test else {})}
@@ -159,7 +161,7 @@ def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, 
     variables["CLOUDGRPC_HTTP_PORT"] = str(plan.http_port)
     variables["CLOUDGRPC_WEB_PORT"] = str(plan.web_port)
     if is_self_test:
-        # The self-test runs without a cache, because it must prove that the nodes have the files.
+        # Disable the cache, because the self-test has to prove that the files are on the nodes.
         variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"
     if plan.cluster_port:
         variables["CLOUDGRPC_CLUSTER_LISTEN"] = f"{HOST}:{plan.cluster_port}"
@@ -167,7 +169,7 @@ def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, 
 
 
 def _sandbox_account(plan: Plan) -> dict[str, str]:
-    """Return environment variables with random credentials, which the gateway and the sandbox share during this run."""
+    """Return environment variables with random credentials for the gateway and sandbox to share in this run."""
     if not plan.sandbox_port:
         return {}
     return {

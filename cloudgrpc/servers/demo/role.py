@@ -40,18 +40,18 @@ NODE_GB = 2
 READY_S = 30.0
 LOOK_S = 0.2
 
-# The gateway prints a line that begins like this when it is ready.
+# The prefix of the line that the gateway prints when it's ready.
 GATEWAY_READY = "  listens on"
 
-# The gateway's line with the address of the page begins like this.
+# The prefix of the line in which the gateway prints the web app's URL.
 PAGE = "  web"
 
 CONSOLE = "  console"
 
-# The sandbox prints a line that begins like this when it is ready.
+# The prefix of the line that the sandbox prints when it's ready.
 SANDBOX_READY = "Campay sandbox"
 
-# The lines of a mail that the gateway prints begin like this.
+# The line prefixes of an email printed by the gateway.
 MAIL = ("Mail for ", "  | ")
 
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
@@ -71,11 +71,11 @@ class DemoCluster:
     ) -> None:
         self.plan = plan
         self.trust = trust
-        # Pairs of e-mail address and sign-in code, as the gateway prints them.
+        # The (email address, sign-in code) pairs printed by the gateway.
         self.codes: queue.Queue[tuple[str, str]] = queue.Queue()
-        # An operator has removed these nodes from the cluster, so they stay stopped.
+        # Nodes that an admin has removed from the cluster. They aren't restarted.
         self.left: list[str] = []
-        # This is the page's address, as the gateway prints it.
+        # The web app's URL, as printed by the gateway.
         self.page = ""
         self.console = ""
         self._report = report
@@ -83,7 +83,7 @@ class DemoCluster:
         self._reported_ready: set[str] = set()
         self._closing = threading.Event()
         logs = plan.folder / "logs"
-        # One by one, because mkdir applies the mode only to the last folder of a path.
+        # Create each folder separately, because `mkdir` only applies the mode to the last path component.
         for folder in (plan.folder, logs):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
@@ -150,7 +150,7 @@ class DemoCluster:
                     self._report(f"Restarting {child.name}…")
 
     def close(self) -> None:
-        """Stop all children, and wait until they have ended."""
+        """Stop all children and wait for them to exit."""
         self._closing.set()
         for child in self._children():
             child.ask_to_stop()
@@ -160,14 +160,13 @@ class DemoCluster:
             self.trust.tidy()
 
     def _was_removed(self, child: Child) -> bool:
-        """Return whether this node has just ended because an operator removed it from the cluster.
+        """Return whether this node has just exited because an admin removed it from the cluster.
 
-        If so, report it and leave the node stopped.
+        If so, report the removal and leave the node stopped.
         """
         if not child.is_wanted or child.death != f"exit code {NodeRemoved.exit_code}":
             return False
-        # The log may contain an older removal. So check only the last message, which is followed by one line with a
-        # hint.
+        # The log may mention an earlier removal, so only check the last message, which is followed by a one-line hint.
         if child.last_words()[-2:-1] != [str(NodeRemoved(node_id=child.name))]:
             return False
         child.ask_to_stop()
@@ -185,8 +184,8 @@ class DemoCluster:
     def _read_line(self, name: str, line: str) -> None:
         """Handle one line of a child's standard output.
 
-        Sign-in codes and mails are shown to the user. The addresses of page and console are kept for the start message,
-        and a line that announces readiness is passed to `_wait`.
+        Show sign-in codes and emails to the user, save the web app and admin console URLs for the startup message, and
+        notify `_wait` when the child reports that it's ready.
         """
         code = OTP_LINE.match(line)
         if code:
@@ -215,7 +214,8 @@ def _join_words(trust: DemoTrust | None, name: str) -> list[str]:
 def run(config: Config, args: argparse.Namespace) -> int:
     """Run `cloudgrpc demo-cluster`.
 
-    `args`: nodes, gateway_port, node_port, tls, data_dir, config, log_level, self_test (the test function, or false).
+    `args` provides nodes, gateway_port, node_port, tls, data_dir, config, log_level and self_test (the test function,
+    or false).
     """
     for ending in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(ending, once(_interrupt))
@@ -231,8 +231,8 @@ def run(config: Config, args: argparse.Namespace) -> int:
                 return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
             _print(_start_message(plan, trust, cluster))
             while True:
-                # The sleeps are short, because a signal that comes just before one, or goes to another thread, does not
-                # end it.
+                # Keep each sleep short, because a signal won't interrupt it if the signal arrives just beforehand or is
+                # delivered to another thread.
                 time.sleep(LOOK_S)
         except KeyboardInterrupt:
             if args.self_test:
@@ -245,7 +245,10 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
 @contextlib.contextmanager
 def _folder(config: Config, args: argparse.Namespace) -> Iterator[Path]:
-    """Yield the data folder. A self-test without --data-dir uses a temporary folder, which is kept only if it fails."""
+    """Yield the data folder.
+
+    A self-test without --data-dir uses a temporary folder, which is kept only if the test fails.
+    """
     if not args.self_test or args.data_dir:
         yield config.data_folder
         return
@@ -274,24 +277,24 @@ def _common_words(args: argparse.Namespace, folder: Path) -> list[str]:
 
 
 def _shell_goes_elsewhere(plan: Plan) -> bool:
-    """Return whether a shell without --gateway would use another gateway, that of the last sign-in."""
+    """Return whether the last sign-in was to a different gateway, which a shell without --gateway would use."""
     from cloudgrpc.client.session import SessionStore, config_folder
 
     try:
         return SessionStore(config_folder()).last_address() not in {"", plan.gateway}
     except (CloudError, RuntimeError):
-        # A user without a home folder causes RuntimeError.
+        # RuntimeError is raised if the user has no home folder.
         return False
 
 
 def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) -> str:
-    """Return the addresses of the running cluster, and commands that the user can try next."""
+    """Return the running cluster's addresses, and some commands for the user to try next."""
     gateway_flag = (
         f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _shell_goes_elsewhere(plan) else ""
     )
     shell = f"{typed_command()} shell{gateway_flag}"
     pay = f"{typed_command()} pay{gateway_flag}"
-    # Only the first command needs --ca: the shell remembers the authority after a successful connection.
+    # Only the first command needs --ca, because the shell remembers the CA after a successful connection.
     first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell
     is_sandbox = plan.sandbox_port is not None
     node_ports = {name: port for name, port in plan.node_ports.items() if name not in cluster.left}

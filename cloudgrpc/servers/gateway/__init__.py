@@ -1,1 +1,1 @@
-"""The gateway process: its components and certificates, how it starts and stops."""
+"""The gateway process: its components, certificates, startup and shutdown."""

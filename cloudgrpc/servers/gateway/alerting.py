@@ -1,4 +1,4 @@
-"""Connect the alerts to their channels, and to the outside services that they watch."""
+"""Connect admin alerts to their delivery channels and to the external services they monitor."""
 
 from __future__ import annotations
 
@@ -36,22 +36,27 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.servers.gateway.external import ExternalServices
 
-# An outside service is probed once in this many of the alerts' delays.
+# The interval between probes of an external service, as a multiple of the alert delay.
 PROBE_DELAYS = 5
 
 CALL_S = 10.0
 LANGUAGE_LOOKUP_S = 2.0
-# The status waits this long for a proxy on this machine.
+# How long a status request waits for a proxy on this machine.
 RECHECK_S = 2.0
-# Automatic renewal begins when a third of the lifetime is left. So it has failed when only this share is.
+# Automatic renewal starts when a third of the certificate's lifetime is left, so renewal must have failed if only this
+# fraction remains.
 ENDING_SHARE = 1 / 6
-# A disk is low below both. The cache stops at 2 GiB, so it never causes the warning.
+# Disk space is low when it's below both thresholds. The cache stops growing at 2 GiB of free space, so it never
+# triggers the warning.
 LOW_BYTES = 1536 << 20
 LOW_SHARE = 1 / 5
 
 
 class Probes:
-    """Watches disk, address, mail, Campay and proxy. Only the alerts call other machines, so the status is quick."""
+    """Monitors the disk, the server's address, email, Campay and the proxy.
+
+    Only alerting contacts other machines, so that status requests stay fast.
+    """
 
     def __init__(self, config: Config, external: ExternalServices) -> None:
         self._config = config
@@ -65,11 +70,11 @@ class Probes:
         fresh_s = PROBE_DELAYS * config.alerts.delay_s
         self._probes = [Cached[list[concerns.Concern]](probe, fresh_s, initial=[]) for probe in probes]
         if config.cluster.gateway_host:
-            # Avahi is on this machine, so it can be asked more often.
+            # Avahi runs on this machine, so it can be queried more often.
             self._probes.append(Cached(partial(_of_local_name, config), config.alerts.delay_s, initial=[]))
 
     async def refresh(self) -> None:
-        """Ask a failing service again at every look, so that one failure does not pass for a lasting one."""
+        """Update the probes, always retrying failed ones so that a one-off failure doesn't look persistent."""
         await asyncio.gather(*(probe.refresh() if probe.value else probe.get() for probe in self._probes))
 
     async def concerns(self) -> list[Concern]:
@@ -82,7 +87,7 @@ class Probes:
         return [concerns.MailFails(error=fault), *found] if (fault := self._external.mail_fault()) else found
 
     async def _recheck_fixable(self) -> None:
-        """Look again at a stopped proxy or a changed name, because `setup` or a boot may just have fixed it."""
+        """Recheck a stopped proxy or changed hostname, in case `setup` or a reboot has just fixed it."""
         for probe in self._probes:
             if any(isinstance(concern, concerns.ProxyDown | concerns.LocalNameChanged) for concern in probe.value):
                 with suppress(TimeoutError):
@@ -98,9 +103,9 @@ def build_alerts(
     *,
     figures: Callable[[], Awaitable[list[str]]],
 ) -> Alerts:
-    """Create the alerts for operators, with a channel for each e-mail address and one for the webhook, if set.
+    """Create the admin alerts, with one channel per email address and one for the webhook, if configured.
 
-    On a drive without mail, the account of each address gets the alerts as notices.
+    On a server without email, alerts are delivered as notifications to the account with each address.
     """
     settings = config.alerts
     name = config.site.name or urlsplit(config.web.public_url).hostname or "CloudGrpc"
@@ -112,7 +117,7 @@ def build_alerts(
         channels = {f"notice to {email}": partial(_list_notice, database, email) for email in settings.emails}
     ping = None
     if settings.webhook_url or settings.ping_url:
-        # This import is late, because loading `requests` takes 0.1 s.
+        # Imported lazily, because loading `requests` takes 0.1 s.
         from cloudgrpc.integrations import alert_hooks
 
         if settings.webhook_url:
@@ -125,20 +130,21 @@ def build_alerts(
 
 
 async def _mail(external: ExternalServices, database: Database, name: str, email: str, message: Message) -> None:
-    """Mail an alert, in the language of the address's account if it has one."""
-    # The alert may say that the database fails. It then goes out in English.
+    """Email an alert, using the recipient's language if they have an account."""
+    # The alert may be about a database failure, in which case it's sent in English.
     with suppress(CloudError, TimeoutError):
         account = await asyncio.wait_for(database.read(notice_lists.reader, email), LANGUAGE_LOOKUP_S)
         if account and message.content:
             message = message.content.message(Locale(account.language))
 
-    # An alert has no link that stops it, because the settings name its readers.
+    # Alerts have no unsubscribe link, because their recipients are configured in the settings.
     unsubscribe_url = ""
     await external.notify(email, f"{name}: {message.subject}", message.text, unsubscribe_url)
 
 
 async def _list_notice(database: Database, email: str, message: Message) -> None:
-    # The weekly report shows that alerts still arrive. Under the bell, it would only be a false alarm.
+    # Skip the weekly report, which is there to show that alerts still get through. As a notification, it would just be
+    # a false alarm.
     if isinstance(message.content, Changes):
         changes = message.content.to_json()
         await database.run(notice_lists.add, email, notices.Alerted(text=message.summary, changes=changes))
@@ -157,7 +163,10 @@ async def _of_campay(campay: Campay) -> list[Concern]:
 
 
 def _of_public_certificate(config: Config) -> list[Concern]:
-    """Look at the proxy's certificate as a browser does. A server often cannot reach its own public address."""
+    """Check the proxy's certificate the way a browser would.
+
+    Note that a server often can't reach its own public address.
+    """
     place = urlsplit(config.web.public_url)
     context = ssl.create_default_context()
     host = place.hostname or ""
@@ -172,7 +181,7 @@ def _of_public_certificate(config: Config) -> list[Concern]:
     except ssl.SSLCertVerificationError as error:
         return [concerns.ProxyUntrusted(host=host, error=error.verify_message)]
     except ConnectionRefusedError:
-        # If the address is not this machine's, the refusal may have come from a router.
+        # If the address doesn't belong to this machine, a router may have refused the connection.
         return [concerns.ProxyDown()] if _is_here(host) else []
     except (OSError, ValueError):
         return []

@@ -1,4 +1,4 @@
-"""Connect WebDAV and the routes of the sync apps to the gateway's components."""
+"""Connect the WebDAV and sync app routes to the gateway's components."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 def with_webdav(
     page: ASGIApp, config: Config, components: GatewayComponents, calls: HttpCalls, files: FileDownload
 ) -> ASGIApp:
-    """Return an app that takes the requests of WebDAV clients and sync apps, and leaves all others to the page."""
+    """Return an app that handles WebDAV and sync app requests, and passes all others to the web app."""
     keys = KeyCalls(calls, components.people.accounts, components.people.access_keys)
     resources = components.drive.resources
     public_url = config.web.public_url

@@ -1,4 +1,4 @@
-"""Find out whether a certain node answers at an address."""
+"""Check whether a specific node is reachable at an address."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 async def answers(
     node_id: str, place: tuple[str, int], timeout_s: float, current_tls: Callable[[], rpc.Tls] | None
 ) -> bool:
-    """Call the node over a new connection. It asks for the health, which a node reports before it has joined."""
+    """Send the node a health check over a new connection. Nodes respond to this even before they've joined."""
     expected = node_identity(node_id).host
     channel: ClusterChannel[Any] = ClusterChannel(*place, HealthStub, current_tls=current_tls, expected=expected)
     try:

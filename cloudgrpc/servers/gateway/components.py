@@ -1,4 +1,4 @@
-"""Create the gateway's components, topic by topic."""
+"""Create the gateway's components, grouped by feature area."""
 
 from __future__ import annotations
 
@@ -164,13 +164,17 @@ if TYPE_CHECKING:
     from cloudgrpc.system.turns import Turns
 
 
-# This call can succeed although it refuses single files. The audit log gets those refusals under this name.
+# This RPC can succeed even if it rejects individual files. Those rejections are recorded in the audit log under this
+# name.
 UPLOAD_FILES = "/cloudstorage.FileService/UploadFiles"
 
 
 @dataclass(frozen=True)
 class Foundation:
-    """What the components are built from. `trust`: the gateway's certificates, or None for plaintext."""
+    """The dependencies that components are built from.
+
+    `trust` contains the gateway's certificates, or is None for plaintext.
+    """
 
     config: Config
     database: Database
@@ -182,7 +186,7 @@ class Foundation:
 
 
 class GatewayComponents:
-    """The components that every topic uses, and the topics. A topic uses only those before it."""
+    """The shared components, followed by one group per feature area. A group only uses earlier groups."""
 
     def __init__(self, base: Foundation) -> None:
         config = base.config
@@ -226,7 +230,7 @@ class GatewayComponents:
 
     @property
     def turns(self) -> dict[str, Turns]:
-        """Return all at which accounts take turns, by its name in the metrics."""
+        """Return every fair semaphore that accounts share, keyed by its name in the metrics."""
         return {
             **self.budget.pools,
             "calls": self.overload.turns,
@@ -235,7 +239,7 @@ class GatewayComponents:
         }
 
     def busy(self) -> float:
-        """Return how busy users' transfers keep the gateway. Background work yields to them."""
+        """Return the gateway's load from user transfers, which take priority over background work."""
         return self.budget.busy
 
     async def save_liveness(self) -> None:
@@ -285,10 +289,10 @@ class ClusterComponents:
                 current_tls=tls,
                 expected=node_identity(node.node_id).host,
                 watch=partial(watch.note, node.node_id),
-                # For a node behind tunnels, only the tunnels' own connections show whether a call makes progress.
+                # For a tunnelled node, only the tunnels' own connections show whether a call is making progress.
                 carriers=partial(self.tunnels.peers, (node.host, node.port)),
             ),
-            # This decides whether the gateway calls a node at its address, or through the tunnels that the node opens.
+            # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
             ways=Ways(self.tunnels, partial(callback.answers, current_tls=tls)),
         )
         self.node_admin = NodeAdmin(database, self.nodes)
@@ -300,7 +304,7 @@ class ClusterComponents:
         self.clock = ClockWatch(database, config, clock.source())
 
     def is_here(self, node: NodeState) -> bool:
-        """Return whether a node shares the gateway's machine."""
+        """Return whether a node runs on the same machine as the gateway."""
         return self.clock.shares_clock(node.node_id) or (self.nodes.way(node) == INBOUND and is_own_address(node.host))
 
 
@@ -360,7 +364,7 @@ class FileComponents:
         self.rewinds = Rewinds(database, config.drive, built.jobs)
         self.versions = Versions(database, config.drive)
         self.history = History(database)
-        # Without codes, no stranger has an account with which to guess the names of children.
+        # Without sign-in codes, outsiders can't get an account and use it to guess children's usernames.
         self.sharing = Sharing(database, takes_user_names=not config.mail.gives_codes)
         self.searching = Searching(database)
         self.cleanup = Cleanup(database)
@@ -377,7 +381,7 @@ class ReplicationComponents:
         meters = built.meters
         settings = config.upkeep
         copier = ChunkCopier(database, nodes)
-        # `busy` returns the load from users' transfers, from 0 to 1. Background work slows down as it rises.
+        # `busy` returns the load from user transfers, from 0 to 1. Background work slows down as the load rises.
         fast = Throttle(settings.repair_mib_s, built.busy)
         slow = Throttle(settings.rebalance_mib_s, built.busy)
         surplus = SurplusCopies(database, nodes, settings.repair_mib_s, built.busy, meters)
@@ -392,8 +396,8 @@ class ReplicationComponents:
         )
         self.scrub = Scrub(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
         self.garbage_collector = GarbageCollector(database, nodes, settings)
-        # The collector waits out the grace period of unused chunks. `Reclaiming` deletes them earlier if space is
-        # short.
+        # The garbage collector keeps unused chunks for a grace period. `Reclaiming` deletes them sooner if space is
+        # low.
         self.reclaiming = Reclaiming(database, nodes, self.garbage_collector, built.drive.trash, config)
         self.checking = ConsistencyCheck(database, nodes)
 
@@ -437,7 +441,7 @@ class TransferComponents:
             makes_backups=bool(config.upkeep.backup_s),
         )
         self.ordered_uploads = OrderedUploads(parts, self.sessions)
-        # Each request reports its own refusal.
+        # Each request reports its own rejection.
         groups = UploadGroups(SmallUploads(parts, drive, refused=lambda _: None))
         self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
         self.part_uploads = PartUploads(
@@ -540,7 +544,10 @@ class DatabaseComponents:
         self.recovery = Recovery(database, self.backups, store, nodes, self.timelines)
 
     async def is_paused(self) -> bool:
-        """Return whether maintenance must not create or delete anything, once the database is known to be current."""
+        """Wait until the database is known to be current, then return whether maintenance is paused.
+
+        While paused, maintenance must not create or delete anything.
+        """
         await self.timelines.wait_for_first_check()
         return await self.moving.is_paused()
 
@@ -554,7 +561,7 @@ class MonitoringComponents:
         self.feed = EventFeed(database, config.upkeep.event_days)
         self.speeds = Speeds(built.meters, Traffic(config.data_folder, config.gateway.number))
         self.readiness = Readiness(cluster.nodes)
-        # Only a plaintext cluster serves nodes on the port for clients.
+        # Only a plaintext cluster serves nodes on the client port.
         served = [name for name in services_of() if base.trust is None or not name.endswith(".NodeService")]
         self.health = HealthReporter(self.readiness.look, served)
         probes = Probes(config, base.external)

@@ -25,10 +25,10 @@ MICROS = 1_000_000
 
 
 class GatewayTrust:
-    """The certificates of a gateway.
+    """A gateway's certificates.
 
-    `own`: a function that returns the certificate of [tls] certificate_file, which clients trust without --ca. If it is
-    None, clients get the certificate that nodes get. `authority`: None if it is on another machine.
+    `own` returns the certificate from [tls] certificate_file, which clients trust without --ca. If `own` is None,
+    clients get the same certificate as nodes. `authority` is None if the CA is on another machine.
     """
 
     def __init__(self, credentials: Credentials, own: Callable[[], Tls] | None, authority: Authority | None) -> None:
@@ -65,7 +65,7 @@ class GatewayTrust:
         return self._own() if self._own else self.credentials.tls
 
     def endings(self) -> list[Ending]:
-        """Return those of this gateway's certificates that expire soon."""
+        """Return any of this gateway's certificates that are about to expire."""
         moment = int(time.time() * MICROS)
         validities = [(Whose.GATEWAY, "", *_validity(self.credentials.tls))]
         if self._own:
@@ -82,7 +82,7 @@ class GatewayTrust:
 
 
 def _validity(tls: Tls) -> tuple[int, int]:
-    """Return when the certificate was issued and when it expires, in microseconds since 1970."""
+    """Return the certificate's issue and expiry times, in microseconds since the Unix epoch."""
     from cryptography import x509
 
     certificate = x509.load_pem_x509_certificates(tls.certificate)[0]
@@ -91,9 +91,9 @@ def _validity(tls: Tls) -> tuple[int, int]:
 
 
 def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
-    """Return a function that returns the configured certificate and key.
+    """Return a function that provides the configured certificate and key.
 
-    It reads both files again when the certificate's file changes. So the operator must replace the key first.
+    Both files are reloaded when the certificate file changes, so the admin must replace the key first.
 
     Raises: SettingsWrong.
     """
@@ -116,7 +116,7 @@ def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
 
 
 def _match(tls: Tls) -> bool:
-    """Return whether the private key belongs to the first certificate. It does not if either is unreadable."""
+    """Return whether the private key matches the first certificate, or False if either is unreadable."""
     from cryptography import x509
     from cryptography.hazmat.primitives.serialization import load_pem_private_key
 

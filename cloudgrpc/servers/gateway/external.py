@@ -1,4 +1,4 @@
-"""Name the services outside the cluster that the gateway uses."""
+"""The external services that the gateway uses."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ExternalServices:
-    """Mail and payments.
+    """Email and payment services.
 
-    `deliver(email, code, link, language)` sends a sign-in code to a user, with its link or "". `campay`: the payment
-    provider, or None if it is not configured. `notify(email, subject, text, unsubscribe_url)` sends any other mail.
-    `mail_fault()` returns why mails fail, or "".
+    `deliver(email, code, link, language)` sends a user a sign-in code, along with its link (which may be ""). `campay`
+    is the payment provider, or None if it isn't configured. `notify(email, subject, text, unsubscribe_url)` sends any
+    other email. `mail_fault()` returns the reason why emails are failing, or "".
     """
 
     deliver: Callable[[str, str, str, str], Awaitable[None]]

@@ -1,4 +1,4 @@
-"""Let a gateway start and read SQLite on a full disk, and return to normal when space is free again."""
+"""Let a gateway start and read from SQLite on a full disk, and return to normal once space is freed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# With less free space, a disk counts as full, because a few commits would use it up.
+# A disk with less free space than this counts as full, because a few commits would use up the rest.
 FULL_BYTES = 1 << 20
 
 
@@ -30,7 +30,7 @@ def is_full(folder: Path) -> bool:
 
 
 class FullDiskStart:
-    """Keeps SQLite to this process if the disk is full at the start, and for as long as it stays so."""
+    """Opens SQLite in exclusive mode if the disk is full at startup, until space is freed."""
 
     def __init__(self, config: Config, database: Database) -> None:
         self._db = database
@@ -39,7 +39,7 @@ class FullDiskStart:
         self._is_active = not config.database.host and is_full(self._folder)
 
     def begin(self) -> None:
-        """Prepare the database for a full disk, before its first use."""
+        """Prepare the database for a full disk. Call this before the database is first used."""
         if self._is_active:
             free_bytes = shutil.disk_usage(self._folder).free
             log.error("%s", DiskFull(free_bytes=free_bytes, folder=str(self._folder)).message)
@@ -47,7 +47,7 @@ class FullDiskStart:
 
     @contextlib.contextmanager
     def optional_write(self) -> Iterator[None]:
-        """Skip a step of the start if the full disk refuses it. Downloads must not depend on that step."""
+        """Skip a startup step if it fails because the disk is full. Downloads must not depend on the step."""
         try:
             yield
         except DatabaseUnavailable:
@@ -55,7 +55,10 @@ class FullDiskStart:
                 raise
 
     async def run(self) -> None:
-        """Share the database again with programs such as `doctor` once there is space. Run until cancelled."""
+        """Leave exclusive mode once there's space, so that programs such as `doctor` can open the database.
+
+        Runs until cancelled.
+        """
         while self._is_active:
             await asyncio.sleep(self._round_s)
             if not is_full(self._folder):

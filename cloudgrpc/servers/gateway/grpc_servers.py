@@ -1,7 +1,7 @@
-"""Wire the gateway's components into its gRPC services and servers (the composition root of the API).
+"""Wire the gateway's components into its gRPC services and servers (the API's composition root).
 
-A gateway has one server for clients and operators. With certificates it has a second one for nodes, because gRPC shows
-a caller's certificate only on a port that demands one from every caller.
+A gateway has one server for clients and admins. If the cluster uses certificates, there's a second server for nodes,
+because gRPC only exposes a client's certificate on a port that requires one from every client.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 def build_services(components: GatewayComponents) -> list[GuardedRpc]:
-    """Build the RPCs that customers call. The gRPC server and the page's routes both serve them."""
+    """Build the user-facing RPCs, which are served by both the gRPC server and the web app's routes."""
     files = FileService(
         components.drive.files,
         uploads=components.transfers.uploads,
@@ -79,7 +79,7 @@ def _guard(components: GatewayComponents) -> Guard:
 
 
 def build_calls(components: GatewayComponents) -> Calls:
-    """Build what every protocol uses to admit and measure a call."""
+    """Build the admission control and request metrics that all protocols share."""
     return Calls(
         components.meters,
         components.limiter,
@@ -101,14 +101,15 @@ def build_server(
 ) -> grpc.aio.Server:
     """Build the gRPC server for clients.
 
-    `people` are the RPCs of `build_services`. With `hears_nodes` the server also serves nodes, because a cluster
-    without certificates has no separate port for them.
+    `people` contains the RPCs from `build_services`. If `hears_nodes` is true, the server also serves nodes, because a
+    cluster without certificates has no separate port for them.
     """
-    # With `gateway_host`, callers reach this port without the proxy, and could make up a forwarded address.
+    # If `gateway_host` is set, clients can reach this port without going through the proxy, so they could spoof a
+    # forwarded address.
     is_behind_proxy = config.gateway.behind_proxy and not config.cluster.gateway_host
     interceptors = [
-        # The first interceptor is the outermost. They all run in the call's task, so ErrorsToStatuses can still see the
-        # caller that Visitors has noted.
+        # The first interceptor is the outermost. They all run in the call's task, so `ErrorsToStatuses` can still see
+        # the caller that `Visitors` recorded.
         RequestMeter(components.meters),
         ErrorsToStatuses(components.audit.refused, components.people.site.adapt_advice),
         Visitors(build_calls(components), behind_proxy=is_behind_proxy),
@@ -124,7 +125,7 @@ def build_server(
 
 
 def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
-    """Build the RPCs that operators call."""
+    """Build the admin RPCs."""
     alerts = components.base.config.alerts
     service = AdminService(
         admins=components.people.admins,
@@ -167,8 +168,8 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
     interceptors = [
         RequestMeter(components.meters),
         ErrorsToStatuses(components.audit.refused),
-        # ClusterSecret comes first, because it refuses a call without reading the request. Identities must read the
-        # node ID in the request.
+        # `ClusterSecret` comes first because it can reject a call without reading the request, whereas `Identities` has
+        # to read the node ID from the request.
         ClusterSecret(secret),
         Identities(AT_GATEWAYS, components.cluster.joining.refusal),
     ]
@@ -178,7 +179,7 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
 
 
 def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) -> None:
-    # The generated base class answers with UNIMPLEMENTED for methods that NodeService does not implement.
+    # The generated base class returns UNIMPLEMENTED for any methods that `NodeService` doesn't implement.
     service = NodeService(
         components.cluster.nodes,
         components.cluster.joining,
@@ -196,7 +197,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
 
 
 def _direct_service(components: GatewayComponents) -> DirectService:
-    """Build the service for direct transfers. It hands out data keys, so it is never offered to a page's scripts."""
+    """Build the direct transfer service. It hands out data keys, so it's never exposed to browser scripts."""
     transfers = components.transfers
     trust = components.base.trust
     return DirectService(

@@ -1,4 +1,4 @@
-"""Run the gateway's two HTTP servers: one for Campay and monitoring, and one with the drive's page for browsers."""
+"""Run the gateway's two HTTP servers: one for Campay and monitoring, and one for the web app."""
 
 from __future__ import annotations
 
@@ -30,16 +30,17 @@ if TYPE_CHECKING:
 
 
 class HttpServers:
-    """`inner_port`: of the server for Campay and monitoring; None if it is off.
+    """The gateway's HTTP servers.
 
-    `page`: the address that people open, or why there is none; "" if the page is off.
+    `inner_port` is the port for Campay and monitoring, or None if that server is disabled. `page` is the web app's URL,
+    the reason it's unavailable, or "" if it's disabled.
     """
 
     def __init__(self, rotation: Rotation) -> None:
         self._rotation = rotation
         self.inner_port: int | None = None
         self.page = ""
-        # This is the console's address, or "" if it is not served.
+        # The admin console's URL, or "" if it isn't being served.
         self.console = ""
         self._listeners: list[HttpListener] = []
         self._metrics: GatewayFigures | None = None
@@ -52,13 +53,14 @@ class HttpServers:
         people: Sequence[GuardedRpc],
         trust: GatewayTrust | None,
     ) -> None:
-        """Start the servers that are configured. `people`: the RPCs of `build_services`.
+        """Start the configured servers. `people` contains the RPCs from `build_services`.
 
-        Another program often has the page's default port. Then the gateway runs without the page.
+        The web app's default port is often taken by another program. In that case, the gateway runs without the web
+        app.
 
         Raises: HttpInPlaintext, PlaintextRefused, PortInUse, AddressUnusable.
         """
-        # Importing HTTP libraries takes time, so only gateways with an HTTP port import them.
+        # The HTTP libraries are slow to import, so only import them if the gateway has an HTTP port.
         if config.http.port:
             from cloudgrpc.api.http.metrics import GatewayFigures
 
@@ -78,7 +80,7 @@ class HttpServers:
             except PortInUse:
                 if config.web.port != Web().port or config.gateway.processes > 1:
                     raise
-                # Links are switched off, because their tokens would go to the program that has the port.
+                # Disable links, because their tokens would be sent to whichever program is using the port.
                 components.public.links.is_enabled = False
                 self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
 
@@ -119,7 +121,10 @@ def _inner_listener(
 def _page_listener(
     config: Config, components: GatewayComponents, people: Sequence[GuardedRpc], trust: GatewayTrust | None
 ) -> HttpListener:
-    """Return the HTTP server with the page. Raises: PlaintextRefused."""
+    """Return the HTTP server for the web app.
+
+    Raises: PlaintextRefused.
+    """
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None and not config.web.is_plain_at_home:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)

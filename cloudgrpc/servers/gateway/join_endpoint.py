@@ -1,4 +1,4 @@
-"""Tell nodes where they reach this gateway, and let them join the cluster with a join code."""
+"""Tell nodes where to reach this gateway, and let them join the cluster with a join code."""
 
 from __future__ import annotations
 
@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 def listening_host(config: Config, trust: GatewayTrust | None) -> str:
-    """Return the address of the gateway's main port. It opens for boxes that join without the proxy only with TLS."""
+    """Return the host that the gateway's main port listens on.
+
+    The port is only opened up to remote nodes that join without the proxy if TLS is enabled.
+    """
     if trust and config.cluster.gateway_host and rpc.is_loopback(config.gateway.host):
         return "0.0.0.0"
     return config.gateway.own_host(config.gateway.host)
@@ -47,8 +50,8 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         if credentials is None:
             raise AuthorityMissing
         if _is_behind_public_proxy(config):
-            # The proxy has a public certificate. So the join code names no root, and the node trusts its system's
-            # authorities.
+            # The proxy has a publicly trusted certificate, so the join code doesn't specify a root and the node uses
+            # its system CAs.
             place = urlsplit(config.web.public_url)
             return JoinEndpoint(place.hostname or "", place.port or 443, place.hostname or "", b"")
         root, name = public_certificate(config, credentials)
@@ -61,14 +64,14 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         authority_of(config),
         endpoint,
         secret,
-        # With an empty host, the node uses the host in its join code for the cluster port, too.
+        # If the host is empty, the node uses the host from its join code for the cluster port too.
         cluster_place=(host if config.cluster.listen and host not in EVERYWHERE else "", port),
         tries_per_hour=config.limits.join_tries_per_hour,
     )
 
 
 def _is_behind_public_proxy(config: Config) -> bool:
-    """Return whether other machines reach the port for nodes, but the main port only through the proxy."""
+    """Return whether other machines reach the cluster port directly, but the main port only via the proxy."""
     if config.cluster.gateway_host:
         return False
     is_hidden = rpc.is_loopback(config.gateway.host) and not rpc.is_loopback(config.cluster_place[0])

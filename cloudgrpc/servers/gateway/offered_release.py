@@ -1,7 +1,7 @@
-"""Find the files of the release that this server offers to its nodes, and write the script that installs them.
+"""Find the release files that this server offers to its nodes, and generate the script that installs them.
 
-The downloads are protected by a chain of hashes. The command that an operator pastes contains the digest of the script,
-and the script contains the digest of each file.
+Downloads are protected by a hash chain: the command that an admin pastes contains the script's digest, and the script
+contains each file's digest.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.servers.gateway.credentials import GatewayTrust
 
-# `cloudgrpc setup` and `cloudgrpc upgrade` put the release's files into this folder.
+# The folder where `cloudgrpc setup` and `cloudgrpc upgrade` put the release files.
 INSTALLED = Path("/opt/cloudgrpc/current/offered")
 
 PACKAGE = Path(__file__).parents[2]
@@ -32,7 +32,7 @@ TEMPLATE = PACKAGE / "setup/files" / SCRIPT
 
 
 def files(config: Config) -> list[Path]:
-    """Return the files of the release. If they include no wheel, add one that is packed from this installation."""
+    """Return the release files. If there's no wheel among them, add one built from this installation."""
     installed = sorted(INSTALLED.glob("cloudgrpc-*-*"))
     if any(path.suffix == ".whl" for path in installed):
         return installed
@@ -40,7 +40,7 @@ def files(config: Config) -> list[Path]:
 
 
 def offer(config: Config, trust: GatewayTrust | None) -> Offer:
-    """Describe the offered release. The offer is empty without a web port, without certificates, or without files."""
+    """Describe the offered release. The offer is empty unless there's a web port, certificates and files."""
     if not config.web.port or not trust:
         return Offer()
     release_files = files(config)
@@ -49,12 +49,13 @@ def offer(config: Config, trust: GatewayTrust | None) -> Offer:
 
     url = page_address(config, trust).rstrip("/") + PATH
     if config.cluster.gateway_host:
-        # A box elsewhere cannot open the page of a home network. Plain HTTP is enough, because of the digests.
+        # A remote node on another network can't reach a web app on a home network. Plain HTTP is enough, because the
+        # digests protect the files.
         url = f"http://{config.cluster.gateway_host}:{config.program_port}{PATH}"
-    # Without a public address, the page has a certificate of the cluster's own authority, which no machine knows before
-    # it joins. The digests protect the files instead.
+    # Without a public URL, the web app's certificate comes from the cluster's own CA, which a machine doesn't trust
+    # until it has joined. The digests protect the files instead.
     wget = "wget -nv" if config.web.public_url else "wget -nv --no-check-certificate"
-    # A file of a release is named "cloudgrpc-VERSION-…".
+    # Release files are named "cloudgrpc-VERSION-...".
     version = release_files[0].name.split("-")[1]
     return Offer(version, _install_script(release_files, url, wget), url, wget)
 
@@ -69,9 +70,9 @@ def _install_script(release_files: list[Path], url: str, wget: str) -> str:
 
 @functools.cache
 def _digest(path: Path, _modified_ns: int) -> str:
-    """Return a file's SHA-256.
+    """Return a file's SHA-256 digest.
 
-    The modification time is part of the cache's key, so that a changed file is read again.
+    The modification time is part of the cache key, so that a changed file is hashed again.
     """
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
@@ -79,12 +80,12 @@ def _digest(path: Path, _modified_ns: int) -> str:
 
 @functools.cache
 def _own_wheel(folder: Path) -> list[Path]:
-    """Pack this program into a wheel in the folder, and return its path.
+    """Package this program as a wheel in the folder, and return a list containing its path.
 
-    Return none unless pip installed the program.
+    Return an empty list unless the program was installed by pip.
     """
     members = _installed_files()
-    # An editable installation lists no source files, and one that did not come from a wheel lacks the file WHEEL.
+    # An editable install doesn't list its source files, and an install that didn't come from a wheel has no WHEEL file.
     names = {member.name for member in members}
     if "cli.py" not in names or "WHEEL" not in names:
         return []
@@ -92,7 +93,7 @@ def _own_wheel(folder: Path) -> list[Path]:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as wheel:
         for member in members:
-            # A new ZipInfo has a fixed date. So every gateway packs the same bytes, and reports the same digest.
+            # A new `ZipInfo` has a fixed date, so every gateway produces the same bytes and reports the same digest.
             wheel.writestr(zipfile.ZipInfo(str(member)), member.read_binary(), zipfile.ZIP_DEFLATED)
     path = folder / f"cloudgrpc-{__version__}-py3-none-any.whl"
     private_files.write(path, packed.getvalue())
@@ -100,7 +101,7 @@ def _own_wheel(folder: Path) -> list[Path]:
 
 
 def _installed_files() -> list[importlib.metadata.PackagePath]:
-    """Return the files that pip unpacked for this program, without the launchers and the bytecode that it generated."""
+    """Return the files that pip unpacked for this program, excluding generated launchers and bytecode."""
     distributions = importlib.metadata.distributions(name="cloudgrpc", path=[str(PACKAGE.parent)])
     distribution = next(iter(distributions), None)
     if distribution is None:

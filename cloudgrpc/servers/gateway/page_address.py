@@ -1,4 +1,4 @@
-"""Find the address at which people open the drive's page."""
+"""Determine the web app's URL."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def page_address(config: Config, trust: GatewayTrust | None) -> str:
-    """Return the address at which people open the page."""
+    """Return the URL at which users open the web app."""
     if config.web.public_url:
         return config.web.public_url
     host = config.web_host
@@ -24,5 +24,8 @@ def page_address(config: Config, trust: GatewayTrust | None) -> str:
 
 
 def has_tls(config: Config, trust: GatewayTrust | None) -> bool:
-    """Return whether the gateway serves the page with TLS. On this machine and at home, a proxy may add that."""
+    """Return whether the gateway itself serves the web app over TLS.
+
+    On loopback or a home network, a proxy may add TLS instead.
+    """
     return trust is not None and not rpc.is_loopback(config.web_host) and not config.web.is_plain_at_home

@@ -1,7 +1,8 @@
-"""Keep a new drive from opening with a placeholder as its admin key, and warn of placeholders on any other drive.
+"""Stop a new server from starting with a placeholder admin key, and warn about placeholder secrets otherwise.
 
-An existing drive is never refused, because an upgrade must not stop it. Nor are the other secrets: a drive that is
-recovered into a new database needs its former ones, to reach its nodes and to accept its users' access keys.
+An existing server is never blocked, because an upgrade must not take it down. The other secrets are never rejected
+either: a server that's recovered into a new database needs its original secrets to reach its nodes and accept its
+users' access keys.
 """
 
 from __future__ import annotations
@@ -21,13 +22,16 @@ if TYPE_CHECKING:
 
 
 def check_new_drive(config: Config) -> None:
-    """Refuse a placeholder as admin key if other machines can reach the gateway. Raises: SettingsWrong, LocalFile."""
+    """Reject a placeholder admin key if other machines can reach the gateway.
+
+    Raises: SettingsWrong, LocalFile.
+    """
     if _is_reachable(config) and placeholders.is_placeholder(shared_secret(config, ADMIN)):
         raise SettingsWrong(faults=PlaceholderAdminKey().message)
 
 
 class PlaceholderWatch:
-    """Warns of the placeholders among the secrets that this gateway accepts."""
+    """Warns if any of the secrets that this gateway accepts are placeholders."""
 
     def __init__(self, config: Config, cluster_secret: AnySecret) -> None:
         self._admin_key = shared_secret(config, ADMIN)
@@ -35,14 +39,14 @@ class PlaceholderWatch:
         self._cluster_secret = cluster_secret
 
     async def concerns(self) -> list[Concern]:
-        # The cluster secret can be replaced while the gateway runs, so it is read at every look.
+        # The cluster secret can be rotated while the gateway is running, so read it on every check.
         return placeholders.warnings(
             admin_key=self._admin_key, cluster_secrets=self._cluster_secret.accepted, digest_key=self._digest_key
         )
 
 
 def _is_reachable(config: Config) -> bool:
-    """Return whether other machines can present an admin key, by gRPC or in the console."""
+    """Return whether other machines can submit an admin key, over gRPC or in the admin console."""
     if config.gateway.behind_proxy or not rpc.is_loopback(config.gateway.host):
         return True
     return bool(config.web.port) and not rpc.is_loopback(config.web_host)

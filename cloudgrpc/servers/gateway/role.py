@@ -65,12 +65,12 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A gateway that stops waits this long for the nodes to take its last changes.
+# How long a gateway waits at shutdown for the nodes to receive its final changes.
 LAST_SEGMENT_S = 10.0
 
 GRACE_S = 2.0
 
-# At the start, the pause between attempts to reach the database grows between these limits.
+# The bounds of the backoff between attempts to connect to the database at startup.
 FIRST_WAIT_S = 0.25
 LONGEST_WAIT_S = 5.0
 PAYMENTS = {
@@ -98,9 +98,10 @@ async def _serve_at_present_address(configured: Config, args: argparse.Namespace
 
 
 async def _restart_at_new_address(configured: Config, running: Config) -> None:
-    """Stop when the machine's address changes, if systemd will start the gateway again.
+    """Stop when the machine's address changes, provided that systemd will restart the gateway.
 
-    Every part that makes links gets the address when it is built. The connections to the old one are dead anyway.
+    Components that generate links get the address when they're constructed. Connections to the old address are dead
+    anyway.
     """
     if configured.cluster.gateway_host and "INVOCATION_ID" in os.environ:
         await home_address.wait_for_change(configured, running)
@@ -134,7 +135,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         _log_warnings(await components.monitoring.placeholders.concerns())
         with full_disk.optional_write():
             await components.cluster.clock.check()
-            # If a decoder has changed, this queues the previews and video copies that failed before.
+            # If a decoder has changed, this requeues the previews and video copies that previously failed.
             await components.photos.scheduler.note_decoders()
         if not config.database.host:
             liveness.begin_deferring()
@@ -158,14 +159,14 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         pool = await database.read(nodes.pool_capacity)
         await _announce(config, components, port, http, pool, trust=trust)
         try:
-            # This event is never set. `rotation.drained` waits for the signal, so the background work goes on while
-            # requests drain.
+            # This event is never set. Instead, `rotation.drained` waits for the signal, so that background work
+            # continues while requests drain.
             await until_stopped(
                 asyncio.Event(), rotation.drained(http.is_busy), full_disk.run(), *_work(config, components, trust)
             )
         finally:
             if mailer is not None:
-                # The mailer closes first, so that the shutdown does not wait for a mail that hangs.
+                # Close the mailer first, so that a stuck email can't delay shutdown.
                 mailer.close()
             await _stop_serving(components, http, server, cluster_server)
             if campay is not None:
@@ -175,9 +176,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
 async def _stop_serving(
     components: GatewayComponents, http: HttpServers, server: grpc.aio.Server, cluster_server: grpc.aio.Server | None
 ) -> None:
-    """Stop serving people, send their last changes to the nodes, and only then close the nodes' tunnels."""
+    """Stop serving clients, send their final changes to the nodes, and only then close the nodes' tunnels."""
     await components.monitoring.health.stop()
-    # The feed closes before the servers stop, which would cut the streams of events off.
+    # Close the feed first, because stopping the servers would cut off the event streams.
     await components.monitoring.feed.close()
     await http.stop()
     if cluster_server:
@@ -185,13 +186,16 @@ async def _stop_serving(
     await components.database.log_shipper.hurry(LAST_SEGMENT_S)
     components.cluster.tunnels.stop()
     await (cluster_server or server).stop(GRACE_S)
-    # Without certificates, people and nodes share one server, which has accepted changes until now.
+    # Without certificates, clients and nodes share one server, which was still accepting changes until now.
     await components.database.log_shipper.hurry()
     await components.close()
 
 
 def _check_settings(config: Config, trust: GatewayTrust | None) -> None:
-    """Refuse unsafe settings, and log those that are only unwise. Raises: PlaintextRefused, SettingsWrong."""
+    """Reject unsafe settings, and log a warning for those that are merely inadvisable.
+
+    Raises: PlaintextRefused, SettingsWrong.
+    """
     if trust is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     _check_campay(config)
@@ -204,7 +208,7 @@ def _log_warnings(concerns: Iterable[Concern]) -> None:
 
 
 def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | None) -> list[Coroutine[Any, Any, None]]:
-    """Return the background work. Of several processes on one machine, only the first renews the certificate."""
+    """Return the background coroutines. Only the first process on a machine renews the certificate."""
     work = [build_upkeep(components).run()]
     if trust and config.gateway.number == 1 and not (config.data_folder / ON_TRIAL).exists():
         work.append(keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials)))
@@ -214,8 +218,11 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
 async def _prepare_database(
     config: Config, database: db.Database, full_disk: FullDiskStart, stop: asyncio.Event
 ) -> str | None:
-    """Wait for PostgreSQL, migrate, and load the keys. Return the cluster's ID, or None if `stop` came first."""
-    # This comes first, because it may free the space that a migration needs.
+    """Wait for PostgreSQL, run migrations and load the keys.
+
+    Return the cluster ID, or None if `stop` was set first.
+    """
+    # Do this first, because it may free up space that a migration needs.
     restore_folders.remove_leftovers(config.data_folder)
     full_disk.begin()
     settings = config.database
@@ -225,7 +232,7 @@ async def _prepare_database(
         try:
             await database.run(schema.migrate)
 
-            # This must precede the creation of the cluster, or a second start would find an existing drive.
+            # Check this before creating the cluster, or a second start would treat it as an existing server.
             if await database.run(schema.is_new):
                 placeholder_secrets.check_new_drive(config)
             cluster_id = await database.run(schema.cluster_id)
@@ -252,15 +259,16 @@ def _note_handshake(components: GatewayComponents, config: Config, failed: Faile
 
 
 async def _bind_keys(config: Config, database: db.Database) -> None:
-    """Load the master keys, which encrypt stored files, and check the key that digests sign-in codes and sessions.
+    """Load the master keys that encrypt stored files, and check the digest key for sign-in codes and sessions.
 
-    Raises: MasterKeyMissing if stored data needs another master key; MasterKeyElsewhere if another gateway with this
-    database encrypts with another master key; SettingsWrong, LocalFile.
+    Raises: MasterKeyMissing if stored data needs a different master key; MasterKeyElsewhere if another gateway using
+    this database encrypts with a different master key; SettingsWrong, LocalFile.
     """
     path = file_of(config, MASTER)
     is_made = path is not None and not path.exists()
     if is_made:
-        # If stored data needs a lost key, stop here. A new key file would be in the way when the lost key is restored.
+        # If stored data needs a key that has been lost, stop here. A new key file would get in the way of restoring the
+        # lost key.
         await database.read(sealing.check_may_make)
     keys = watched_master_keys(config)
     sealing.bind(lambda: keys.value, seals_new=config.encryption.at_rest)
@@ -269,14 +277,14 @@ async def _bind_keys(config: Config, database: db.Database) -> None:
         await database.run(sealing.claim)
     except MasterKeyElsewhere:
         if is_made and path is not None:
-            # Another gateway has just created its own key. Nothing was encrypted with this one.
+            # Another gateway has just created its own key. Nothing has been encrypted with ours yet.
             private_files.forget(path)
         raise
     await _note_digest_key(config, database)
 
 
 async def _note_digest_key(config: Config, database: db.Database) -> None:
-    """Record the fingerprint of this gateway's digest key, and warn if the database knew another one."""
+    """Record the fingerprint of this gateway's digest key, and warn if the database had a different one."""
     key_id = fingerprint(shared_secret(config, DIGEST).encode())
     if not await database.run(claims.note_digest_key, key_id):
         log.warning(
@@ -288,7 +296,10 @@ async def _note_digest_key(config: Config, database: db.Database) -> None:
 
 
 def _check_campay(config: Config) -> None:
-    """Refuse a payment sandbox on a gateway that serves real customers. Raises: SettingsWrong."""
+    """Reject a payment sandbox on a gateway that serves real customers.
+
+    Raises: SettingsWrong.
+    """
     is_production = bool(config.database.host) or not rpc.is_loopback(config.gateway.host)
     if config.campay.mode == "sandbox" and is_production:
         raise SettingsWrong(
@@ -307,7 +318,10 @@ def _external(config: Config, mailer: Mailer | None, campay: Campay | None) -> E
 
 
 def _mailer(config: Config) -> Mailer | None:
-    """Return the component that sends mail, or None if mail is not configured. Raises: SettingsWrong."""
+    """Return the mailer, or None if email isn't configured.
+
+    Raises: SettingsWrong.
+    """
     if not config.mail.is_on:
         return None
     from cloudgrpc.integrations.mail import Mailer
@@ -333,9 +347,9 @@ async def _announce(
     *,
     trust: GatewayTrust | None,
 ) -> None:
-    """Print the gateway's addresses and settings at its start. `demo-cluster` reads some of these lines.
+    """Print the gateway's addresses and settings at startup. `demo-cluster` parses some of these lines.
 
-    `pool`: the capacity of all nodes in bytes.
+    `pool` is the total capacity of all nodes, in bytes.
     """
     site = await components.people.site.for_pages()
     payments = PAYMENTS[config.campay.mode].format(most=config.campay.demo_max_xaf)
@@ -360,7 +374,7 @@ async def _announce(
 
 
 def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
-    """Return the lines of the start message about encryption, with a warning if the master key has no backup."""
+    """Return the startup message's encryption lines, with a warning if the master key has no backup."""
     at_rest = config.encryption.at_rest
     lines = [] if at_rest else ["  at rest     new data is stored unencrypted"]
     if at_rest or is_unsaved:
@@ -393,10 +407,10 @@ async def _print_notice(email: str, _subject: str, text: str, _unsubscribe_url: 
 
 
 async def _drop_notice(_email: str, _subject: str, _text: str, _unsubscribe_url: str) -> None:
-    """Let a mail leave the queue unsent. Its reader finds the notice under the bell of the page."""
+    """Discard a queued email. The recipient will see it in the web app's notifications instead."""
 
 
 async def _print_mail(first_line: str, text: str) -> None:
-    """Mark each line of the text, so that `demo-cluster` can pass it on."""
+    """Print an email with a prefix on each line of its body, so that `demo-cluster` can relay it."""
     quoted = "".join(f"  | {line}\n" for line in text.splitlines())
     await asyncio.to_thread(print, f"{first_line}\n{quoted}", end="", flush=True)

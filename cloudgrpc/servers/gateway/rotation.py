@@ -1,8 +1,8 @@
 """Tell the reverse proxy whether to send requests to this gateway.
 
-The proxy polls a readiness check of each gateway, and balances requests among those that pass it. A gateway that is
-told to stop first fails the check, and then finishes its running requests (connection draining). So the gateways of a
-machine can restart one after the other without failing a request.
+The proxy polls each gateway's readiness check, and balances requests across those that pass. When a gateway is told to
+stop, it first fails the check and then finishes its in-flight requests (connection draining). This lets a machine's
+gateways restart one at a time without failing any requests.
 """
 
 from __future__ import annotations
@@ -24,21 +24,21 @@ if TYPE_CHECKING:
 IN_SERVICE_PATH = "/in-service"
 CHECK_TIMEOUT_S = 5.0
 
-# The proxy checks every second, so after this time it has noticed that a gateway is out of service.
+# Long enough for the proxy, which checks every second, to notice that a gateway is out of service.
 NOTICE_S = 2.0
 
-# Running requests get this long to finish. It is enough for two photos on a slow line, and less than the 90 s after
-# which systemd kills a service.
+# How long in-flight requests have to finish. It's enough for two photos on a slow connection, and less than the 90 s
+# after which systemd kills a service.
 DRAIN_S = 60.0
 
-# The first gateway waits this long for the nodes, which is enough for two probes. Then it serves without them.
+# How long the first gateway waits for the nodes before serving without them. It's enough for two probes.
 NODES_S = 7.0
 
 
 class Rotation:
-    """Decides whether this gateway is in service: from when it has reached the nodes, until it is told to stop.
+    """Decides whether this gateway is in service: after it has reached the nodes and until it's told to stop.
 
-    If the firewall blocks the nodes' port of an additional gateway, that gateway stays idle and fails no request.
+    If a firewall blocks an additional gateway's cluster port, that gateway stays idle instead of failing requests.
     """
 
     def __init__(self, config: Config, nodes: Nodes, stop: asyncio.Event) -> None:
@@ -53,7 +53,7 @@ class Rotation:
         self._is_watched_by_proxy = True
         if self._stop.is_set():
             return False
-        # One gateway must serve even while nodes are down, or nobody could reach the drive.
+        # One gateway has to serve even while nodes are down, or the whole server would be unreachable.
         is_first_gateway = self._config.gateway.number == 1
         if is_first_gateway and time.monotonic() - self._started_s > NODES_S:
             return True
@@ -63,12 +63,12 @@ class Rotation:
             return False
 
     async def drained(self, is_busy: Callable[[], bool]) -> None:
-        """Wait until the gateway is told to stop, the proxy has noticed that, and the running requests have ended."""
+        """Wait until the gateway is told to stop, the proxy has noticed, and in-flight requests have finished."""
         await self._stop.wait()
         deadline = time.monotonic() + DRAIN_S
         if self._is_watched_by_proxy:
             await asyncio.sleep(NOTICE_S)
-        # Without another gateway, waiting for the running requests would only prolong the outage for all others.
+        # If there's no other gateway, waiting for in-flight requests would only prolong the outage for everyone else.
         if not await self._is_another_in_service():
             return
         while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
@@ -83,7 +83,7 @@ class Rotation:
 
 
 def idle_gateways(config: Config) -> list[int]:
-    """Return the numbers of this machine's gateways to which the proxy sends no requests."""
+    """Return the numbers of the gateways on this machine that the proxy isn't sending requests to."""
     numbered_hosts = enumerate(config.gateway.hosts, start=1)
     return [number for number, host in numbered_hosts if not _passes_check(host, config.http.port)]
 

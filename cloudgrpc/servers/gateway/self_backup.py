@@ -1,4 +1,4 @@
-"""Give the backups on the nodes what they need of this machine: keys, its identity, and a process for trials."""
+"""Provide this machine's keys, its identity and a test restore process for the backups stored on nodes."""
 
 from __future__ import annotations
 
@@ -21,10 +21,11 @@ if TYPE_CHECKING:
 
 
 def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
-    """Return a function that lists the keys of backups. The first encrypts new backups, and all are tried to read.
+    """Return a function that lists the backup keys.
 
-    The current master key comes first, then the other master keys, and last the digest key. Without encryption at rest,
-    there may be only the digest key.
+    The first key encrypts new backups, and all of them are tried for decryption. The current master key comes first,
+    then the other master keys, and finally the digest key. Without encryption at rest, the digest key may be the only
+    one.
     """
     watched = watched_master_keys(config)
     last = shared_secret(config, DIGEST).encode()
@@ -37,9 +38,11 @@ def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
 
 
 async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> str:
-    """Let `doctor` restore a backup, because one process opens one database.
+    """Test-restore a backup in a `doctor` subprocess, because a process can only open one database.
 
-    Return what it says about damaged keys in the restored backup, or "". Raises: BackupUnreadable, LocalFile.
+    Return its report on damaged keys in the restored backup, or "" if there are none.
+
+    Raises: BackupUnreadable, LocalFile.
     """
     try:
         with tempfile.TemporaryFile(dir=config.data_folder) as file:
@@ -48,10 +51,11 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
             file.seek(0)
             settings = ["--data-dir", str(config.data_folder), *(["--config", str(config_file)] if config_file else [])]
             words = ["doctor", *settings, "--json", "--try-restore", f"/dev/fd/{file.fileno()}"]
-            # Not by the event loop: uvloop forks, which runs gRPC's fork handlers, and reaps the child at any moment.
+            # Don't spawn this through the event loop: uvloop forks, which runs gRPC's fork handlers, and it may reap
+            # the child at any time.
             doctor = start_own(words, os.environ, stdout=subprocess.PIPE, pass_fds=[file.fileno()])
             try:
-                # 19 is the lowest priority, so that the trial does not slow down the gateway.
+                # 19 is the lowest priority, so that the test restore doesn't slow down the gateway.
                 os.setpriority(os.PRIO_PROCESS, doctor.pid, 19)
                 report, _ = await asyncio.to_thread(doctor.communicate)
             finally:

@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 
 
 def build_upkeep(built: GatewayComponents) -> Upkeep:
-    """Create the scheduler with the tasks of this process.
+    """Create the scheduler with this process's tasks.
 
-    Of several processes on one machine, only the first gets heartbeats and runs maintenance. While an upgrade is on
-    trial, the earlier database may still be put back. So maintenance then only marks silent nodes as offline, which
-    changes nothing outside the database.
+    If a machine runs several processes, only the first receives heartbeats and runs maintenance. While an upgrade is
+    still being tested, the database may be rolled back. During that time, maintenance only marks unresponsive nodes as
+    offline, which changes nothing outside the database.
     """
     config = built.base.config
     database = built.base.database
@@ -51,7 +51,7 @@ def build_upkeep(built: GatewayComponents) -> Upkeep:
     if config.gateway.number == 1 and (config.data_folder / ON_TRIAL).exists():
         tasks["node watch"] = node_watch
     elif config.gateway.number == 1:
-        # These two never rest, so they also keep the leases renewed.
+        # These two tasks never go idle, so they also keep the leases renewed.
         tasks["node watch"] = replace(node_watch, lease=LEASE)
         tasks["alerts"] = periodic(partial(_alert, built.monitoring.alerts, leases))
         tasks |= _of_nodes(built) | _of_files(built) | _of_people(built) | _of_database(built)
@@ -93,7 +93,8 @@ def _of_nodes(built: GatewayComponents) -> dict[str, Task]:
     scrub = built.replication.scrub
     return {
         "audit": Task(manager.audit.round, is_pausable=False, has_work=lambda: manager.audit.is_behind),
-        # The repair of an offline node's copies begins after a delay, whose end changes nothing in the database.
+        # An offline node's replicas are repaired after a delay, and nothing changes in the database when that delay
+        # ends.
         "replication": Task(manager.round, has_work=cluster.nodes.is_any_away, wanted=cluster.nodes.repair_wanted),
         "drained nodes": Task(manager.note_drained),
         "inventories": Task(collector.take_inventories, is_pausable=False, has_work=lambda: collector.is_behind),
@@ -141,7 +142,7 @@ def _of_people(built: GatewayComponents) -> dict[str, Task]:
         **({"sms": Task(people.notices.send_sms, jobs=(jobs.SMS,))} if built.base.config.sms.url else {}),
         "shop": Task(sales.shop.round),
         "unclaimed orders": Task(sales.claims.expire_orders),
-        # These two have leases of their own, because the leader may have no account at Campay.
+        # These two tasks have their own leases, because the leader may not have a Campay account.
         sales.reconciler.lease: Task(
             sales.reconciler.look_due, lease=sales.reconciler.lease, is_pausable=False, may_rest=not has_campay
         ),
@@ -154,7 +155,7 @@ def _of_database(built: GatewayComponents) -> dict[str, Task]:
     database = built.base.database
     timelines = built.database.timelines
     return {
-        # This runs on every gateway, so that no change waits for the lease of a dead one.
+        # Runs on every gateway, so that changes never have to wait for a dead gateway's lease.
         "change log": periodic(built.database.log_shipper.round),
         "timelines": Task(timelines.round, lease=None, is_pausable=False, wanted=timelines.replay_wanted),
         "backups": Task(built.database.node_backups.round),
@@ -169,7 +170,7 @@ def _of_database(built: GatewayComponents) -> dict[str, Task]:
 
 
 def _workers(name: str, steps: Sequence[Step], interval_s: float, *kinds: jobs.JobKind) -> dict[str, Task]:
-    """Return a numbered task for each worker of a queue. Jobs have their own leases, so every gateway takes part."""
+    """Return a numbered task for each queue worker. Jobs have their own leases, so all gateways take part."""
     return {
         f"{name} {number}": Task(step, lease=None, is_pausable=False, interval_s=interval_s, jobs=kinds)
         for number, step in enumerate(steps, start=1)
@@ -181,5 +182,5 @@ async def _alert(alerts: Alerts, leases: Leases) -> None:
         if await leases.holds(LEASE):
             await alerts.round(None)
     except DatabaseUnavailable as error:
-        # Nobody can hold the lease now, so every gateway reports the failure.
+        # No gateway can hold the lease now, so they all report the failure.
         await alerts.round(error)

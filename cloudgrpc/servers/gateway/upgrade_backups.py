@@ -1,7 +1,7 @@
-"""Watch the backups that `cloudgrpc upgrade` has left, and delete them when they are as old as the terms allow.
+"""Track the backups left by `cloudgrpc upgrade`, and delete them after the retention period in the terms.
 
-Such a backup lets `upgrade --back` undo a migration. It also holds the accounts that were erased since, so it must not
-stay until the next upgrade.
+These backups let `upgrade --back` undo a migration. They also contain accounts that have since been erased, so they
+can't be kept until the next upgrade.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# A backup shows the database as it was when the writing began. Its file is complete within this time.
+# The maximum time it takes to write a backup file. A backup reflects the database as it was when writing began.
 MAX_WRITING_S = 3600
 
 
 def way_back_at() -> int | None:
-    """Return a moment shortly before the oldest backup that `upgrade --back` could restore, or None without one.
+    """Return a timestamp just before the oldest backup that `upgrade --back` could restore, if there is one.
 
-    Each file is named after its last migration. One of today's schema is never restored by going back.
+    Each file is named after its last migration. A rollback never restores a backup that has the current schema.
     """
     try:
         written_s = _backups_in(Path(UPGRADE_BACKUPS))
     except OSError:
-        # This must not stop the change log. `delete_expired` reports a failure that lasts.
+        # This must not stop the change log. If the failure persists, `delete_expired` will report it.
         return None
     moments_s = [moment_s for path, moment_s in written_s.items() if path.stem < schema_steps.known()[-1]]
     if not moments_s:
@@ -45,13 +45,16 @@ def way_back_at() -> int | None:
 
 
 async def delete_expired(database: Database, settings: Upkeep) -> None:
-    """Delete the expired backups in the gateway's working folder. Raises: LocalFile."""
+    """Delete expired backups from the gateway's working directory.
+
+    Raises: LocalFile.
+    """
     folder = Path(UPGRADE_BACKUPS)
     try:
         written_s = await asyncio.to_thread(_backups_in, folder)
         if not written_s:
             return
-        # While the clock is in doubt, the confirmed time is 0, and so nothing expires.
+        # While the clock is unconfirmed, the confirmed time is 0, so nothing expires.
         now_s = await database.read(confirmed_now) / SECOND_US
         for path, moment_s in written_s.items():
             if now_s - moment_s > retention_s(settings.backup_s, settings.grace_s):
@@ -62,5 +65,5 @@ async def delete_expired(database: Database, settings: Upkeep) -> None:
 
 
 def _backups_in(folder: Path) -> dict[Path, float]:
-    """Return each backup with the time when it was written."""
+    """Return the modification time of each backup, keyed by path."""
     return {path: path.stat().st_mtime for path in folder.glob("*.backup")}

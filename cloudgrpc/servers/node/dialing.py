@@ -1,4 +1,4 @@
-"""Keep an unused tunnel open to every gateway, through which a gateway can call this node. See `network/tunnels.py`."""
+"""Keep an idle tunnel open to every gateway, so that gateways can call this node. See `network/tunnels.py`."""
 
 from __future__ import annotations
 
@@ -32,28 +32,29 @@ log = logging.getLogger(__name__)
 FIRST_WAIT_S = 0.2
 LONGEST_WAIT_S = 2.0
 
-# A gateway that offers no tunnels is asked again after this time. A registration ends the wait sooner.
+# How long to wait before retrying a gateway that doesn't support tunnels. Registering cuts the wait short.
 OLDER_WAIT_S = 60.0
 
-# A gateway is forgotten if no heartbeat has reported it for this long.
+# Stop dialling a gateway if no heartbeat response has listed it for this long.
 FORGET_S = 600.0
 
-# Pings find a dead line within half a minute, and keep the router from forgetting the connection. Gateways allow one in
-# 10 s.
+# Keepalive pings detect a dead connection within 30 s, and stop the router from dropping an idle one. Gateways allow
+# one ping every 10 s.
 OPTIONS = [*rpc.CLUSTER_CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
 
-# Writing to a call that has ended raises one of these.
+# Errors raised by writing to a call that has already ended.
 ENDED = (grpc.aio.AioRpcError, asyncio.InvalidStateError)
 
 
 class _NotConnected(Exception):
-    """No new connection was made. That also happens on a line that is merely full."""
+    """A new connection couldn't be established. This can also happen when the network link is just saturated."""
 
 
 class Dialer:
-    """`folder`: the node's ID and instance ID. `own`: the host and port on which it listens.
+    """Open and maintain this node's tunnels to the gateways.
 
-    `gateways`: those of the settings, with commas between. `current_tls`: None for plaintext.
+    `folder` is the node's ID and instance ID, and `own` is the host and port it listens on. `gateways` is a
+    comma-separated list of the configured gateways. `current_tls` is None for plaintext.
     """
 
     def __init__(
@@ -74,7 +75,7 @@ class Dialer:
         self._retry = asyncio.Event()
 
     async def run(self) -> None:
-        """Dial until cancelled."""
+        """Keep tunnels open until cancelled."""
         try:
             self.learn([])
             await asyncio.get_running_loop().create_future()
@@ -84,9 +85,9 @@ class Dialer:
             await asyncio.gather(*self._lines.values(), return_exceptions=True)
 
     def learn(self, reported: Iterable[str]) -> None:
-        """Also dial these gateways, of which another gateway has told."""
+        """Start dialling the gateways that another gateway has reported, in addition to the configured ones."""
         moment = clock.monotonic()
-        # A reported loopback address leads to that gateway only if this node runs on the gateways' machine.
+        # A reported loopback address is only usable if this node runs on the same machine as the gateways.
         is_here = all(map(rpc.are_loopback, self._named))
         self._reported_at |= {one: moment for one in reported if is_here or not rpc.are_loopback(one)}
         self._reported_at = {one: at for one, at in self._reported_at.items() if moment - at < FORGET_S}
@@ -97,20 +98,23 @@ class Dialer:
             self._lines[address] = asyncio.create_task(self._keep(address))
 
     def rename(self, gateways: str) -> None:
-        """Dial these instead of those of the settings. Tunnels to the former ones may finish their calls."""
+        """Replace the configured gateways. Tunnels to the old ones are allowed to finish their calls."""
         former = self._named
         self._named = rpc.addresses(gateways)
         self.learn(former)
 
     def dial_again(self, *, has_moved: bool) -> None:
-        """Try again where a gateway has refused. `has_moved`: all tunnels are dead, because the address changed."""
+        """Retry any gateway that rejected a tunnel.
+
+        `has_moved` means that an address has changed, so all existing tunnels are dead.
+        """
         self._retry.set()
         while has_moved and self._lines:
             self._lines.popitem()[1].cancel()
         self.learn([])
 
     async def _keep(self, address: str) -> None:
-        """Open tunnels to one gateway until cancelled, with exponential backoff while they end quickly."""
+        """Keep opening tunnels to one gateway until cancelled, backing off exponentially if they close quickly."""
         wait_s = FIRST_WAIT_S
         while True:
             began = clock.monotonic()
@@ -122,8 +126,8 @@ class Dialer:
             await asyncio.sleep(wait_s)
 
     async def _use_line(self, address: str) -> None:
-        """Open one tunnel after the other until the gateway cannot be reached, and then end all of them."""
-        # The new `line_id` tells the gateway that all earlier tunnels of this node to that address are dead.
+        """Open tunnels one after another until the gateway becomes unreachable, then close them all."""
+        # A new `line_id` tells the gateway that all of this node's earlier tunnels to that address are dead.
         hello = pb.TunnelRequest(instance_id=self._instance_id, dialed=address, line_id=secrets.token_hex(8))
         used: set[asyncio.Task[None]] = set()
         try:
@@ -135,7 +139,7 @@ class Dialer:
                             task.add_done_callback(used.discard)
                             continue
                 except _NotConnected:
-                    # While tunnels are in use, their own pings tell whether the line is dead.
+                    # If any tunnels are in use, their own keepalive pings will detect a dead connection.
                     if not used:
                         return
                 except GatewayUnreachable:
@@ -158,9 +162,11 @@ class Dialer:
     async def _open(
         self, address: str, hello: pb.TunnelRequest, closing: contextlib.AsyncExitStack
     ) -> tuple[Call, bytes] | None:
-        """Open a tunnel. Return it with its first bytes when the gateway uses it, or None if it ends unused.
+        """Open a tunnel and wait for the gateway to use it.
 
-        Each has a connection of its own, so that the pings of the unused one do not wait behind chunks.
+        Return the call and the first bytes received, or None if the tunnel closes unused. Each tunnel has its own
+        connection, so that the idle tunnel's pings don't queue behind chunk data.
+
         Raises: _NotConnected, CloudError.
         """
         ((host, port),) = rpc.places(address)
@@ -171,7 +177,7 @@ class Dialer:
         call = channel.calls.Tunnel(metadata=((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id)))
         is_connected = False
         try:
-            # If the write fails, the following read reports the reason.
+            # If the write fails, the read below reports why.
             with contextlib.suppress(*ENDED):
                 await call.write(hello)
                 is_connected = True
@@ -182,14 +188,14 @@ class Dialer:
         finally:
             task = asyncio.current_task()
             if task and task.cancelling():
-                # gRPC swallows a cancellation while a call is still connecting, so it is raised again here.
+                # gRPC swallows cancellation while a call is still connecting, so re-raise it here.
                 raise asyncio.CancelledError
         return (call, first) if first else None
 
     async def _carry(self, call: Call, first: bytes, closing: contextlib.AsyncExitStack) -> None:
-        """Connect a tunnel that the gateway has begun to use to this node's own gRPC port, and pass bytes both ways.
+        """Relay bytes in both directions between an active tunnel and this node's own gRPC port.
 
-        `first`: the bytes that have arrived already. `closing` closes the tunnel's channel at the end.
+        `first` is the data already received. `closing` closes the tunnel's channel afterwards.
         """
         loop = asyncio.get_running_loop()
         (host, port) = self._own

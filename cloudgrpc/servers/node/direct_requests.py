@@ -1,4 +1,4 @@
-"""Answer a client's request for one chunk, if its ticket allows it."""
+"""Handle a client's direct request for a chunk, if the client's ticket authorises it."""
 
 from __future__ import annotations
 
@@ -28,20 +28,20 @@ if TYPE_CHECKING:
 
 OK_LINE = "HTTP/1.1 200 OK"
 
-# Buffers are reused, because clearing a new one for each chunk took a tenth of an upload's CPU time.
+# Buffers are reused, because zeroing a new one for each chunk took 10% of an upload's CPU time.
 KEPT_BUFFERS = 8
 
 
 @dataclass(frozen=True)
 class DirectLimits:
-    """What a node grants its clients. One that is refused uses another node or the gateway."""
+    """A node's limits for direct clients. A rejected client falls back to another node or the gateway."""
 
     connections: int = 256
     connections_of_peer: int = 64
-    # The requests are limited, because each write holds a chunk in memory.
+    # Concurrent requests are limited because each write keeps a chunk in memory.
     requests: int = 48
     requests_of_account: int = 32
-    # The TLS handshake may take this long, and so may the headers of the next request.
+    # Timeout for the TLS handshake, and for receiving the next request's headers.
     head_s: float = 5.0
     silence_s: float = 30.0
     request_s: float = tickets.REQUEST_MS / 1000
@@ -49,7 +49,7 @@ class DirectLimits:
 
 
 class ConcurrencyLimit:
-    """Limit how much is in use, in all and by each holder. Safe to use from several threads."""
+    """A thread-safe limit on concurrent use, both in total and per holder."""
 
     def __init__(self, limit: int, limit_of_one: int) -> None:
         self._limit = limit
@@ -88,24 +88,24 @@ class DirectRequests:
         self._count_out = meters.transferred_bytes.labels("out").inc
 
     def serve(self, connection: ChunkConnection) -> None:
-        """Answer requests until one is refused. Raises: OSError."""
+        """Handle requests until one is rejected. Raises: OSError."""
         while (refusal := self._answer(connection)) is None:
             pass
         connection.send_head(f"HTTP/1.1 {refusal.value} {refusal.phrase}", 0, connection="close")
 
     def _answer(self, connection: ChunkConnection) -> HTTPStatus | None:
-        """Serve one request. Return the status of a refusal, or None if the response was sent already."""
+        """Handle one request. Return the error status to reject it with, or None if a response has been sent."""
         connection.allow(self._limits.head_s, self._limits.head_s)
         (method, path, _), headers = connection.read_head()
         admitted = self._access().admit(headers.get("ticket", ""), method, path.removeprefix(PATH))
         if admitted is None:
             return HTTPStatus.FORBIDDEN
-        # This key signed the ticket. A write uses it to read the next hop and to sign the receipt.
+        # `key` is the key that signed the ticket. A write uses it to read the next hop and sign the acknowledgement.
         ticket, key = admitted
         length = ticket.length if method == tickets.WRITE else 0
         if headers.get("content-length", "0") != str(length) or "transfer-encoding" in headers:
             return HTTPStatus.BAD_REQUEST
-        # The holder is a pseudonym of the account, so that the node can limit each account without knowing it.
+        # The holder is a pseudonym for the account, so the node can apply per-account limits without identifying it.
         if not self._running.take(ticket.holder):
             return HTTPStatus.TOO_MANY_REQUESTS
         try:
@@ -117,7 +117,7 @@ class DirectRequests:
             self._running.release(ticket.holder)
 
     def _read(self, connection: ChunkConnection, ticket: Ticket) -> HTTPStatus | None:
-        """Send a chunk from its file without verifying it. Return the status of a refusal, or None if it was sent."""
+        """Send a chunk straight from its file, unverified. Return an error status, or None if it was sent."""
         try:
             descriptor = self._store.open_unverified(ticket.chunk_id, ticket.length)
         except CloudError:
@@ -133,9 +133,9 @@ class DirectRequests:
     def _write(
         self, connection: ChunkConnection, ticket: Ticket, key: bytes, headers: Mapping[str, str]
     ) -> HTTPStatus | None:
-        """Store a client's chunk, pass it on to the next node if the request names one, and send the signed receipts.
+        """Store a client's chunk, forward it to the next node if requested, and send signed acknowledgements.
 
-        `key` is the one that signed the ticket. Return the status of a refusal, or None if the response was sent.
+        `key` is the key that signed the ticket. Return an error status, or None if a response has been sent.
         """
         hop = tickets.hop_in(headers.get("onward", ""), key, ticket.chunk_id)
         try:
@@ -143,7 +143,8 @@ class DirectRequests:
                 connection.read_body(data)
                 chunk = Chunk(ticket.chunk_id, data, headers.get("checksum", ""))
                 self._store.put_new(chunk)
-                # The ticket for the next hop is as old as this one, so it is useless once this one has expired.
+                # The next hop's ticket was issued at the same time as this one, so it's useless once this one has
+                # expired.
                 is_fresh = self._access().clock_ms < ticket.expires_ms
                 further = self._onward.send(hop, chunk) if hop and is_fresh else {}
         except BadInput:

@@ -1,4 +1,7 @@
-"""Listen for the clients of a node. Each connection has a thread, which costs half the CPU time of the event loop."""
+"""Accept direct client connections to a node.
+
+Each connection gets its own thread, which takes half as much CPU time as using the event loop.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ LIMITS = DirectLimits()
 
 
 class DirectServer:
-    """Serve the chunks of `store` if the settings allow it and it is a DiskStore. `tls`: None for plaintext."""
+    """Serve chunks from `store`, if it's a DiskStore and the settings allow it. `tls` is None for plaintext."""
 
     def __init__(
         self,
@@ -41,7 +44,7 @@ class DirectServer:
         tls: Callable[[], rpc.Tls] | None,
         limits: DirectLimits = LIMITS,
     ) -> None:
-        # These connections pass uploaded chunks on to the next node.
+        # Connections for forwarding uploaded chunks to the next node.
         self._onward = Onward(tls, limits.onward_s)
         self._requests = None
         if isinstance(store, DiskStore):
@@ -49,7 +52,7 @@ class DirectServer:
         self._settings = settings
         self._limits = limits
         self._context = server_context(tls) if tls else None
-        # Never stored: tickets and receipts end with this process, as does the meaning of its clock.
+        # Never persisted: tickets and acknowledgements, like the monotonic clock, are only valid within this process.
         self._secret = secrets.token_bytes(32)
         self._port = 0
         self._listener: socket.socket | None = None
@@ -57,7 +60,7 @@ class DirectServer:
         self._threads: dict[ChunkConnection, threading.Thread] = {}
 
     def access(self) -> DirectAccess:
-        """Return what a gateway needs to issue tickets. The port is 0 unless the server listens."""
+        """Return the details a gateway needs to issue tickets. The port is 0 if the server isn't listening."""
         clock_ms = int(clock.monotonic() * 1000)
         return DirectAccess(self._settings.direct_host, self._port, keys_at(self._secret, clock_ms), clock_ms)
 
@@ -75,7 +78,7 @@ class DirectServer:
         log.debug("serving clients on %s", rpc.address(host, self._port))
 
     async def run(self) -> None:
-        """Serve until cancelled, then end all connections."""
+        """Serve until cancelled, then close all connections."""
         if self._listener is None or self._requests is None:
             await asyncio.get_running_loop().create_future()
             return
@@ -83,7 +86,7 @@ class DirectServer:
             while True:
                 accepted, (peer, *_) = await accept(self._listener)
                 self._start(self._requests, accepted, peer)
-                # While clients are queued, `accept` never waits, and the node would send no heartbeat.
+                # Yield to the event loop. `accept` never waits while clients are queued, which would block heartbeats.
                 await asyncio.sleep(0)
         finally:
             self._listener.close()
@@ -93,7 +96,7 @@ class DirectServer:
                 thread.join(self._limits.head_s)
 
     def _start(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
-        """Serve a new connection in a thread of its own, or close it if its address or the node has too many."""
+        """Serve a new connection in its own thread, or close it if the per-IP or total limit has been reached."""
         if not self._connection_limit.take(peer):
             accepted.close()
             return
@@ -104,7 +107,7 @@ class DirectServer:
             self._threads[connection] = thread
             thread.start()
         except (OSError, RuntimeError):
-            # The client has left, or the system has no more threads.
+            # The client disconnected, or the system ran out of threads.
             self._end(connection, peer)
 
     def _serve(self, requests: DirectRequests, connection: ChunkConnection, peer: str) -> None:

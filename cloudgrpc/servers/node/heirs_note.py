@@ -1,4 +1,4 @@
-"""Leave a note in a node's folder for somebody who finds the disk and does not know what it holds."""
+"""Write recovery instructions to a node's folder, for anyone who finds the disk and doesn't know what's on it."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ nothing on this disk will be changed.
 
 
 def content() -> bytes:
-    """Return the note in English and in every language that has it, because its reader is unknown."""
+    """Return the note in English and every available translation, since we don't know who will read it."""
     notes = [Locale(languages.ENGLISH).tr(NOTE, folder=PROGRAM_FOLDER, language_flag="")]
     for language in languages.available():
         if languages.load(language).forms(NOTE):
@@ -51,7 +51,7 @@ def content() -> bytes:
 
 
 def leave(folder: Path) -> None:
-    """Write the note unless it is there. A full or read-only disk does not keep the node from starting."""
+    """Write the note unless it's up to date. A full or read-only disk doesn't stop the node from starting."""
     note = content()
     try:
         if private_files.read(folder / NAME, is_secret=False) != note:

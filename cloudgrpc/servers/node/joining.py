@@ -1,4 +1,4 @@
-"""Let a node join the cluster: exchange a join code for a certificate, and store the certificate."""
+"""Join a node to the cluster: exchange a join code for a certificate, and store the certificate."""
 
 from __future__ import annotations
 
@@ -53,9 +53,9 @@ WAY_OUT = "start the node without --join"
 
 
 def read_code(source: str) -> str:
-    """Return the join code from a file. For "-", read it from standard input, without showing what a person types.
+    """Read the join code from a file, or from standard input (without echo) if `source` is "-".
 
-    `source` is never the code itself, because every user of a machine can see the arguments of its processes.
+    `source` is never the code itself, because command-line arguments are visible to every user on the machine.
 
     Raises: LocalFile, JoinCodeUnreadable.
     """
@@ -65,7 +65,7 @@ def read_code(source: str) -> str:
                 return text_files.decode_leniently(file.read(MAX_BYTES))
         except OSError as error:
             raise LocalFile(path=source, reason=system_reason(error)) from error
-    # If the input comes from a pipe, its first line is the code.
+    # With piped input, the code is the first line.
     if not sys.stdin.isatty():
         return sys.stdin.readline(MAX_BYTES)
     try:
@@ -79,20 +79,20 @@ def load_credentials(config: Config, node_id: str) -> Credentials | None:
 
     Raises: SettingsWrong, LocalFile.
     """
-    # The files with these names belong to the gateway or the authority.
+    # Files with these names belong to the gateway or the CA.
     if node_id in RESERVED:
         return None
     return Credentials.open(config.data_folder / FOLDER, node_identity(node_id))
 
 
 async def join(config: Config, node_id: str, code_text: str) -> bool:
-    """Create a key and get a certificate for it. Return False if this node has already joined with this code.
+    """Create a key and get a certificate for it. Return False if the node already joined with this code.
 
-    After a crash, every step can be repeated: the gateway answers a repeated request with the same certificate. The
-    certificate is stored last, because a starting node takes it as proof that it has joined.
+    Every step is safe to retry after a crash, because the gateway returns the same certificate for the same request.
+    The certificate is stored last, because on startup the node treats it as proof of having joined.
 
-    Raises: JoinCodeUnreadable, JoinCodeForOther, FolderForeign, SettingsWrong, LocalFile, the gateway's errors, and
-    errors of the TLS handshake.
+    Raises: JoinCodeUnreadable, JoinCodeForOther, FolderForeign, SettingsWrong, LocalFile, errors from the gateway, and
+    TLS handshake errors.
     """
     code = join_code.decoded(code_text)
     if code.node_id != node_id:
@@ -110,7 +110,7 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
         raise FolderForeign(folder=folder, owner="a node in a different cluster")
     if record is not None and credentials.is_certified:
         use = record.uses.get(node_id)
-        # If the key of that use is still pending, a crash interrupted the join, and it must be repeated.
+        # If the recorded key is still pending, the join was interrupted by a crash and must be retried.
         if use is not None and use.code == digest and use.key != credentials.pending:
             print(f"{node_id} has already joined with this code, so you no longer need it", flush=True)
             return False
@@ -134,11 +134,12 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
 
 
 async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.JoinResponse:
-    """Send the join request to the gateway that the code names, and return its answer.
+    """Send the join request to the gateway named in the code, and return its response.
 
-    The node trusts only the certificate in the code, or its system's authorities if the code has none. If the gateway
-    cannot be reached, a TLS diagnosis finds the reason.
-    Raises: JoinCodeElsewhere if the server is not the one that the code was made for; other CloudErrors.
+    Only the certificate in the code is trusted, or the system's CAs if the code doesn't contain one. If the gateway is
+    unreachable, run TLS diagnostics to find out why.
+
+    Raises: JoinCodeElsewhere if the code was created for a different server; other CloudErrors.
     """
     from cryptography import x509
     from cryptography.hazmat.primitives.serialization import Encoding
@@ -170,7 +171,7 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
 
 
 def _check_authority(folder: Path, authorities: bytes) -> None:
-    """If this folder contains an authority, check that it is the authority of the gateway that answered.
+    """If this folder contains a CA, check that it matches the CA of the gateway that responded.
 
     Raises: FolderForeign.
     """
@@ -181,7 +182,7 @@ def _check_authority(folder: Path, authorities: bytes) -> None:
 
 
 def _keep_secrets(config: Config, accepted: Sequence[str]) -> None:
-    """Store the cluster secret in the file from which the node reads it.
+    """Save the cluster secret to the file that the node reads it from.
 
     Raises: SettingsWrong if a different secret is configured; LocalFile.
     """

@@ -1,4 +1,4 @@
-"""Keep the drive's sealed kit as an ordinary file beside the node's chunks."""
+"""Store the cluster's sealed recovery kit as a regular file next to the node's chunks."""
 
 from __future__ import annotations
 
@@ -15,14 +15,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# The file is checked this often, so that a deleted or damaged one is replaced. A failed write is repeated as often.
+# How often to check the file, so that it's replaced if deleted or damaged. Also the delay before retrying a failed
+# write.
 CHECK_INTERVAL_S = 10.0
 
 
 class KitFile:
-    """The file is used by a task of its own, so that a slow disk delays no heartbeat.
+    """The sealed recovery kit on disk. File I/O runs in its own task, so a slow disk can't delay heartbeats.
 
-    `held` is what a heartbeat reports. It is None while a kit waits to be written, which is thus not sent again.
+    `held` is the kit reported in heartbeats. It's None while a kit is waiting to be written, so that the gateway
+    doesn't send that kit again.
     """
 
     def __init__(self, folder: Path) -> None:

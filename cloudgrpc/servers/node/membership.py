@@ -1,4 +1,4 @@
-"""Keep a node registered: send heartbeats, and register again if its address changed or the gateway forgot it."""
+"""Keep a node registered: send heartbeats, and re-register if its address changes or the gateway forgets it."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ FIRST_WAIT_S = 0.2
 LONGEST_WAIT_S = 5.0
 CALL_S = 5.0
 
-# This timeout includes the gateway's attempt to call back.
+# Includes the time the gateway spends trying to connect back to the node.
 REGISTER_S = 10.0
 
-# This minimum keeps a node from flooding a gateway that sends no interval.
+# Stops the node from flooding a gateway that doesn't specify an interval.
 SHORTEST_HEARTBEAT_S = 0.05
 
-# Errors that do not go away by waiting: a person has to act, so the node stops.
+# Errors that need manual intervention. Retrying won't help, so the node stops.
 FINAL = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong)
 
 
@@ -71,41 +71,42 @@ class NodeProfile:
     port: int
     cpu_cores: int
     zone: str = ""
-    # The port is 0 if the node serves no HTTP.
+    # 0 if the node doesn't serve HTTP.
     http_port: int = 0
-    # Unless this is "", the node reports this HOST:PORT instead of its own.
+    # The HOST:PORT to advertise instead of the node's own, or "" for no override.
     address: str = ""
-    # This many bytes stay free on the node's disk. It is None if no disk bounds the capacity.
+    # Space to keep free on the node's disk, or None if the capacity isn't limited by a disk.
     reserve_bytes: int | None = None
-    # The capacity follows this share of the disk. It is None if the capacity is fixed.
+    # The fraction of the disk that the capacity tracks, or None if the capacity is fixed.
     disk_share: float | None = None
 
 
 @dataclass
 class Trust:
-    """The node's own credentials, the calls that it refused, and the certificates that it must refuse as revoked."""
+    """The node's credentials, the calls it has rejected, and the revoked certificates it must reject."""
 
     credentials: Credentials
     refusals: Refusals
-    # These are the serial numbers that the gateway last reported.
+    # Serial numbers of revoked certificates, as last reported by the gateway.
     revoked: frozenset[str] = frozenset()
 
     def tls(self) -> rpc.Tls:
         return self.credentials.tls
 
     async def refusal(self, presented: PresentedCertificate) -> CloudError | None:
-        """Return the reason to refuse a certificate that has not expired, or None to accept it."""
+        """Return the error to reject an unexpired certificate with, or None to accept it."""
         if presented.serial not in self.revoked:
             return None
         return CertificateRevoked(name=presented.identity.host, serial=presented.serial)
 
 
 class Membership:
-    """Keep a node registered with its cluster. `gateway_address`: HOST:PORT, or several with commas between.
+    """Keep a node registered with its cluster.
 
-    `on_joined` is called after every registration, with the capacity of the whole cluster in bytes. `trust`: None for
-    plaintext. `dialer`: None for a node that opens no tunnels. `on_renamed(former, host)` saves a new name of the
-    gateway; without it, the node keeps the name that it has.
+    `gateway_address` is a HOST:PORT, or a comma-separated list of them. `on_joined` is called after every registration
+    with the cluster's total capacity in bytes. `trust` is None for plaintext, and `dialer` is None if the node doesn't
+    open tunnels. `on_renamed(former, host)` saves the gateway's new hostname; without this callback, the node keeps
+    using the old one.
     """
 
     def __init__(
@@ -129,27 +130,27 @@ class Membership:
         self._trust = trust
         self._dialer = dialer
         self._on_renamed = on_renamed
-        # This is true while the gateway has stopped for a move.
+        # True while the gateway is stopped for a move to a new server.
         self._is_leaving = False
         self._upgrader = upgrader
-        # An object store has no folder for the sealed kit.
+        # An object store has no folder to keep the sealed recovery kit in.
         self._kit = KitFile(store.path) if isinstance(store.path, Path) else None
         self._own = OwnAddress(profile.host, gateway_address)
-        # This was the node's own host when it registered.
+        # The node's own host at the time it registered.
         self._host = ""
-        # The gateway sees this address, which behind NAT is the router's.
+        # The node's address as seen by the gateway. Behind NAT, it's the router's address.
         self._peer = ""
         self._way = ""
         self._has_joined = False
         self._offered_bytes = store.capacity_bytes
-        # This kind of problem was logged last, and is not logged again.
+        # The type of the last error logged, used to suppress repeats.
         self._logged: type[CloudError] | None = None
 
     async def keep(self) -> None:
         """Stay registered until cancelled.
 
         Raises: ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong. These errors
-        need a person to act.
+        need manual intervention.
         """
         tasks = [asyncio.create_task(self._own.follow())]
         if self._kit:
@@ -172,9 +173,9 @@ class Membership:
             await channel.close()
 
     async def _follow(self, current: GatewayChannels, response: pb.HeartbeatResponse) -> None:
-        """Follow a drive to its new server, and to its new name if it answers there."""
+        """Reconnect if the gateway is moving to a new server, and switch to its new hostname if that responds."""
         if response.is_stopped:
-            # By now, the gateway's name may lead to the new server.
+            # The gateway's hostname may point to the new server by now.
             await current.reconnect()
         host = response.new_host
         if not (host and self._on_renamed):
@@ -194,18 +195,18 @@ class Membership:
             self._dialer.rename(address)
 
     async def _register(self, channel: GatewayChannels) -> float:
-        """Register at the gateway, retrying until it succeeds. Return the seconds between heartbeats."""
+        """Register with the gateway, retrying until it succeeds. Return the heartbeat interval in seconds."""
         wait_s = FIRST_WAIT_S
         while True:
             try:
                 response = await self._call(channel, "RegisterNode", await self._registration(), REGISTER_S)
-                # This binds the store to the cluster, and raises NodeForeign if it belongs to another one.
+                # Binds the store to the cluster, or raises NodeForeign if it belongs to a different one.
                 await self._store.adopt(response.cluster_id)
                 self._set_revoked(response.revoked_serials)
             except FINAL as error:
-                # After an earlier registration, a wrong secret means that the secret is being replaced. Keep trying:
-                # the node reads the secret's file again, and an operator may correct it. Another cluster means that
-                # the gateway was set up again, and may yet be restored.
+                # Keep retrying these two errors if the node has registered before. A wrong secret means that the secret
+                # is being rotated: the node rereads the secret file, and an admin may correct it. A different cluster
+                # means that the gateway was set up from scratch, and may still be restored.
                 if not (self._has_joined and isinstance(error, ClusterSecretWrong | NodeForeign)):
                     raise
                 self._log_once(error)
@@ -226,16 +227,16 @@ class Membership:
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
-        """Send heartbeats, and return when the node must register again.
+        """Send heartbeats until the node needs to register again.
 
-        That is so if the gateway no longer accepts the registration, this machine's address has changed, or the gateway
-        has a new name. Errors in FINAL are raised, except a wrong cluster secret, which may be in the middle of a
-        rotation. Other errors are logged and retried.
+        That happens when the gateway no longer accepts the registration, this machine's address changes, or the gateway
+        gets a new hostname. Errors in `FINAL` are raised, except for a wrong cluster secret, since a rotation may be in
+        progress. Other errors are logged and retried.
         """
         sent_at = clock.monotonic()
         address = self.gateway
         while address == self.gateway:
-            # After a heartbeat that took too long, the next follows at once.
+            # If the last heartbeat overran the interval, send the next one immediately.
             await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())
             sent_at = clock.monotonic()
             try:
@@ -254,8 +255,8 @@ class Membership:
             else:
                 if self._logged:
                     log.info("the gateway at %s is responding again", self.gateway)
-                # Some providers give each connection another address. So a new address counts only after a failed
-                # heartbeat, which `_logged` shows.
+                # Some ISPs give each connection a different address, so a change only counts after a failed heartbeat
+                # (when `_logged` is set).
                 has_moved = self._logged and response.peer != self._peer
                 self._logged = None
                 if has_moved or self._own.host != self._host:
@@ -267,10 +268,10 @@ class Membership:
                 await self._follow(channel, response)
 
     async def _heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
-        """Send one heartbeat, and apply the upgrade order, revoked certificates and trusted authorities in the answer.
+        """Send a heartbeat, and apply the response's upgrade order, revoked certificates and trusted CAs.
 
-        The heartbeat also reports the calls that this node has refused, for the gateway's audit log. They are forgotten
-        only once the gateway has answered.
+        The heartbeat also reports the calls this node has rejected, for the gateway's audit log. They're only cleared
+        once the gateway has responded.
         """
         refused = self._trust.refusals.waiting() if self._trust else []
         request = await self._heartbeat_request()
@@ -293,10 +294,10 @@ class Membership:
         return response
 
     def _learn(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
-        """Dial the other gateways that the response names, and print how the gateway reaches this node if that is new.
+        """Dial the other gateways listed in the response, and print the route to this node if it has changed.
 
-        `way` says whether the gateway calls the node at its address or through tunnels. An older gateway names neither
-        other gateways nor a way.
+        `way` says whether the gateway connects to the node's address or uses tunnels. Older gateways send neither
+        field.
         """
         if self._dialer:
             self._dialer.learn(response.other_gateways)
@@ -318,10 +319,10 @@ class Membership:
             self._trust.revoked = frozenset(serials)
 
     async def _registration(self) -> pb.RegisterNodeRequest:
-        """Look up this machine's address again, and return the request that describes the node and its store.
+        """Refresh this machine's address, and build the request that describes the node and its store.
 
-        `clock_id` is equal for all processes of one machine. `instance_id` tells this store from another with the same
-        node ID.
+        `clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another with
+        the same node ID.
         """
         await self._own.look()
         self._host = self._own.host
@@ -371,7 +372,7 @@ class Membership:
         return pb.NodeProgram(**asdict(self._upgrader.report if self._upgrader else Report()))
 
     async def _capacity_bytes(self) -> int:
-        """Let the capacity follow the disk if it should. Return it, but no more than the disk could hold."""
+        """Return the capacity, capped at what the disk can fit. Update it first if it tracks the disk's space."""
         store = self._store
         if share := self._profile.disk_share:
             await follow_disk(store, share)
@@ -385,7 +386,7 @@ class Membership:
         return await channel.call(method, request, self._secret.current, timeout_s)
 
     def _log_once(self, error: CloudError) -> None:
-        """Log an error, unless the last one was of the same kind. The node retries until it succeeds."""
+        """Log an error, unless the previous one had the same type. The node keeps retrying until it succeeds."""
         if type(error) is self._logged:
             return
         self._logged = type(error)

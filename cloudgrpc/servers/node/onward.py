@@ -1,6 +1,6 @@
-"""Pass a client's chunk on to the node that gets its next copy, from memory.
+"""Forward a client's chunk, from memory, to the node that will store the next copy.
 
-This is only an attempt. If that node is slow or out of reach, the gateway lets it fetch the chunk later.
+This is best effort. If that node is slow or unreachable, the gateway has it fetch the chunk later.
 """
 
 from __future__ import annotations
@@ -29,18 +29,18 @@ log = logging.getLogger(__name__)
 
 
 class Onward:
-    """Safe to use from several threads. `tls`: None for plaintext. `within_s`: for one chunk."""
+    """A thread-safe chunk forwarder. `tls` is None for plaintext, and `within_s` is the timeout per chunk."""
 
     def __init__(self, tls: Callable[[], Tls] | None, within_s: float) -> None:
         self._tls = tls
         self._within_s = within_s
         self._context_of = lru_cache(1)(chunk_http.client_context)
-        # The values say until when each node is left out.
+        # The time until which each node is skipped, by node ID.
         self._left_out: dict[str, float] = {}
         self._connections = NodeConnections(self)
 
     def send(self, hop: Hop, chunk: Chunk) -> dict[str, str]:
-        """Return the receipts of the nodes that have stored the chunk, by node."""
+        """Forward a chunk, and return the acknowledgements from the nodes that stored it, by node ID."""
         name = node_identity(hop.node_id).host
         node = pb.DirectNode(node_id=hop.node_id, host=hop.host, port=hop.port, certificate_name=name)
         ticket = pb.NodeTicket(node=node, ticket=hop.ticket, onward=hop.onward)

@@ -1,4 +1,4 @@
-"""Follow the address of a node that listens on all addresses."""
+"""Track the IP address of a node that listens on all interfaces."""
 
 from __future__ import annotations
 
@@ -13,7 +13,11 @@ LOOK_S = 10.0
 
 
 class OwnAddress:
-    """`host` is the one that the node listens on, or else that from which it connects to one of `gateways`."""
+    """The node's address.
+
+    `host` is the address it listens on or, if that's a wildcard, its source address when connecting to one of
+    `gateways`.
+    """
 
     def __init__(self, listen_host: str, gateways: str) -> None:
         self._is_fixed = listen_host not in LOOPBACK_OF
@@ -21,14 +25,14 @@ class OwnAddress:
         self.host = listen_host if self._is_fixed else socket.gethostname()
 
     async def look(self) -> None:
-        """Update `host`. It stays as it is while there is no route to a gateway, or no name resolves."""
+        """Update `host`. Leave it unchanged if no gateway's hostname resolves, or there's no route to any."""
         if self._is_fixed:
             return
         if found := await asyncio.to_thread(_source_address, self.gateways):
             self.host = found
 
     async def follow(self) -> None:
-        """Look until cancelled. Heartbeats do not do it, because a name server may take long."""
+        """Refresh the address until cancelled. This isn't done in heartbeats, because DNS lookups can be slow."""
         while True:
             await asyncio.sleep(LOOK_S)
             await self.look()
@@ -38,7 +42,7 @@ def _source_address(gateways: str) -> str | None:
     for host, port in rpc.places(gateways):
         with contextlib.suppress(OSError):
             for family, kind, *_, address in socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_DGRAM):
-                # Connecting a datagram socket sends nothing. It only makes the system choose the local address.
+                # Connecting a UDP socket doesn't send anything. It just makes the OS pick the local address.
                 with contextlib.suppress(OSError), socket.socket(family, kind) as probe:
                     probe.connect(address)
                     return str(probe.getsockname()[0])

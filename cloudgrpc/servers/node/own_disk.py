@@ -1,7 +1,7 @@
-"""Keep a node from starting on the system's disk while its own disk is not mounted.
+"""Stop a node from starting on the system disk when its own disk isn't mounted.
 
-It would register with an empty folder, its copies would count as lost, and repair would fill the system's disk. So a
-record on another disk says where the node's disk was mounted.
+Otherwise it would register with an empty folder, its copies would be treated as lost, and repair would fill up the
+system disk. To detect this, the node's mount point is recorded in a file on a different disk.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ REMIND_S = 600.0
 
 
 def remember(folder: Path) -> None:
-    """Record on which disk a node's folder lies, now that it is in use."""
+    """Record the mount point of a node's folder, now that the folder is in use."""
     mount_point = _mount_point(folder)
     places = _records(folder)
-    # The record must lie on another disk than the folder, or it would vanish with that disk. A folder on the system's
-    # disk needs no record.
+    # The record must be on a different disk from the folder, or it would disappear along with that disk. A folder on
+    # the system disk doesn't need a record.
     record = next((one for one in places if _mount_point(one.parent) != mount_point), None)
     for place in places:
         if place != record or mount_point == Path("/"):
@@ -47,7 +47,7 @@ def remember(folder: Path) -> None:
 
 
 async def wait_mounted(folder: Path) -> None:
-    """Return once the folder's disk, or a new one, is mounted, or the operator has deleted the record."""
+    """Wait until the folder's disk (or a replacement) is mounted, or the admin deletes the record."""
     told_at = None
     while missing := _missing(folder):
         if told_at is None or clock.monotonic() - told_at >= REMIND_S:
@@ -62,16 +62,16 @@ async def wait_mounted(folder: Path) -> None:
 
 
 def unmounted(data_folder: Path) -> dict[Path, Path]:
-    """Return the mount points for which nodes of this data folder would wait, each with its record."""
+    """Return the mount points that this data folder's nodes would wait for, mapped to their record files."""
     places = [record.parent for record in _records(data_folder / "node_storage_")]
     names = {record.name.replace("disk", "storage", 1) for place in places for record in place.glob("node_disk_*")}
-    # Each name is also tried without its digest.
+    # Also try each name without its digest suffix.
     names |= {name.rpartition("_")[0] for name in names}
     return dict(filter(None, (_missing(data_folder / name) for name in sorted(names))))
 
 
 def _missing(folder: Path) -> tuple[Path, Path] | None:
-    """Return the mount point that is not mounted and its record, if the folder would begin empty on a disk above it."""
+    """Return the missing mount point and its record, if the folder would start empty on a parent file system."""
     if os.path.exists(folder / "identity.json"):  # noqa: PTH110 - Path.exists raises on a failing disk
         return None
     for record in _records(folder):
@@ -82,7 +82,11 @@ def _missing(folder: Path) -> tuple[Path, Path] | None:
 
 
 def _records(folder: Path) -> list[Path]:
-    """Return the places for the record: beside the folder, or in the user's home if the disk holds both."""
+    """Return the possible record paths.
+
+    The first is next to the folder. The second is in the user's home, for when the first is on the same disk as the
+    folder.
+    """
     home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")  # noqa: PTH111 - never raises
     digest = hashlib.sha256(os.fsencode(folder.absolute())).hexdigest()[:8]
     name = folder.name.replace("storage", "disk", 1)

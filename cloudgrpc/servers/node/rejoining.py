@@ -1,8 +1,8 @@
-"""Get a new certificate for a node whose own has expired, as after months without power.
+"""Get a new certificate for a node whose certificate has expired, for example after months without power.
 
-The port for nodes refuses such a certificate in the handshake. So the node calls the main port, at which it once
-joined, and proves its key there. The call carries no secret, and the node accepts only a certificate from an authority
-that it already trusts.
+The cluster port rejects expired certificates during the handshake. So the node calls the main port, where it originally
+joined, and proves there that it has the private key. The request contains no secrets, and the node only accepts a
+certificate from a CA that it already trusts.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ UNANSWERED = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 @dataclass(frozen=True)
 class Endpoint:
-    """A gateway's main port, the name in its certificate, and the authorities to trust (b"" for the system's)."""
+    """A gateway's main port, the hostname in its certificate, and the CAs to trust (b"" for the system's)."""
 
     address: str
     name: str
@@ -42,7 +42,7 @@ class Endpoint:
 
 
 async def rejoin(config: Config, credentials: Credentials) -> None:
-    """Ask the first endpoint that answers for a new certificate, and store it. Raises: CloudError."""
+    """Get a new certificate from the first endpoint that responds, and store it. Raises: CloudError."""
     csr = await asyncio.to_thread(credentials.request)
     tls = credentials.tls
     request = pb.RejoinRequest(certificate=tls.certificate, csr=csr, signature=key_proof.sign(tls.key, csr))
@@ -70,7 +70,10 @@ async def _call(endpoint: Endpoint, request: pb.RejoinRequest) -> pb.RejoinRespo
 
 
 def _endpoints(config: Config, credentials: Credentials) -> list[Endpoint]:
-    """Return the endpoints to try. The main port has the cluster's own certificate, or a public one as a proxy has."""
+    """Return the endpoints to try.
+
+    The main port may present either the cluster's own certificate or a public one, as a proxy does.
+    """
     folder = config.data_folder / FOLDER
     joined = read_joined(folder)
     if joined is None:
@@ -84,7 +87,7 @@ def _endpoints(config: Config, credentials: Credentials) -> list[Endpoint]:
 
 
 def _configured_endpoint(config: Config, credentials: Credentials) -> Endpoint:
-    """Return the endpoint of the gateway with which this node shares its settings."""
+    """Return the endpoint of the gateway that shares this node's settings."""
     host = "127.0.0.1" if config.gateway.host in EVERYWHERE else config.gateway.host
     address = rpc.address(host, config.gateway.port)
     if not config.tls.certificate_file:

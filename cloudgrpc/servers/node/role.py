@@ -52,8 +52,9 @@ GRACE_S = 1.0
 def run(config: Config, args: argparse.Namespace, upgrader: Upgrader | None = None) -> None:
     """Run `cloudgrpc node`.
 
-    `args`: node_id, port, capacity_gb, host, cpus (None: all CPU cores of this machine), zone and http_port (None: use
-    the settings), join (where to read the join code; None: do not join now), store, exit_with_parent.
+    `args` contains node_id, port, capacity_gb, host, cpus (None for all of this machine's cores), zone and http_port
+    (None to use the settings), join (where to read the join code from, or None to skip joining), store and
+    exit_with_parent.
     """
     rpc.tune_allocator()
     cpus = args.cpus or os.cpu_count() or 1
@@ -95,10 +96,10 @@ async def serve(
 ) -> None:
     """Run the node until a signal stops it.
 
-    `port`: 0 for any free port. `http_port`: 0 for no HTTP. `code`: join the cluster with this code first.
-    `store_url`: the object store for the chunks; None for the data folder.
+    A `port` of 0 picks any free port, and an `http_port` of 0 disables HTTP. If `code` is given, use it to join the
+    cluster first. `store_url` is the object store for chunks, or None to use the data folder.
 
-    Raises: the errors of `joining.join`, PapersExpired, UsageWrong, PlaintextRefused, PortInUse, FolderForeign,
+    Raises: errors from `joining.join`, PapersExpired, UsageWrong, PlaintextRefused, PortInUse, FolderForeign,
     FolderInUse, ClusterSecretWrong, NodeForeign, NodeRemoved.
     """
     _check_usage(node_id, port, capacity_gb, zone, http_port)
@@ -190,7 +191,10 @@ async def serve(
 
 
 async def _rejoin(config: Config, credentials: Credentials) -> None:
-    """Wait until an expired certificate is replaced. Raises: PapersExpired, CertificateRevoked, NodeRemoved."""
+    """Replace an expired certificate, retrying as needed.
+
+    Raises: PapersExpired, CertificateRevoked, NodeRemoved.
+    """
     rejoin = partial(rejoining.rejoin, config, credentials)
     await renew_if_due(credentials, rejoin, final=(PapersExpired, CertificateRevoked, NodeRemoved))
 
@@ -201,7 +205,7 @@ async def _keep_renewed(config: Config, credentials: Credentials, membership: Me
 
 
 def _check_plaintext(config: Config, host: str, http_port: int, trust: Trust | None) -> None:
-    """Refuse to listen without TLS beyond this machine, unless the settings allow it."""
+    """Reject listening on a non-loopback address without TLS, unless the settings allow it."""
     if trust is None:
         rpc.check_listen(host, config.cluster.allow_plaintext)
     if http_port:
@@ -238,7 +242,7 @@ def _build_server(
     trust: Trust | None,
     direct: DirectServer,
 ) -> grpc.aio.Server:
-    """Build the node's gRPC server, which serves chunks to gateways and other nodes. `trust`: None for plaintext."""
+    """Build the gRPC server that serves chunks to gateways and other nodes. `trust` is None for plaintext."""
     interceptors = [
         RequestMeter(meters),
         ErrorsToStatuses(trust.refusals.note) if trust else ErrorsToStatuses(),
@@ -248,7 +252,7 @@ def _build_server(
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options() if trust else rpc.SERVER_OPTIONS)
 
-    # The node uses this to fetch a chunk from another node, when a gateway tells it to make a copy.
+    # Used to fetch a chunk from another node when a gateway asks this node to make a copy.
     def reach(node_id: str, host: str, port: int) -> RemoteStore:
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
         return RemoteStore(
@@ -260,7 +264,7 @@ def _build_server(
 
 
 def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int, trust: Trust | None) -> int:
-    """Open the ports for the cluster and for clients, and return the first."""
+    """Open the cluster port and the direct client port, and return the cluster port."""
     credentials = rpc.server_credentials(trust.tls, demand=True) if trust else None
     port = rpc.listen(server, host, port, "the PORT in: cloudgrpc node ID PORT CAPACITY_GB", credentials)
     direct.listen(host)
@@ -289,14 +293,14 @@ def _announce(store: NodeStore, address: str, gateway: str, http_address: str, r
 
 
 def _renaming(config: Config, trust: Trust | None) -> Callable[[str, str], None] | None:
-    """Return the function that saves a new name of the gateway, or None if the settings name the gateway."""
+    """Return a callback that saves the gateway's new hostname, or None if the settings specify the gateway."""
     return partial(rename_gateway, config.data_folder / FOLDER) if trust and not config.node.gateways else None
 
 
 def _gateway_place(config: Config, trust: Trust | None) -> tuple[str, int]:
-    """Return the host and port of the gateway to which this node connects.
+    """Return the host and port of the gateway that this node connects to.
 
-    A node with a certificate got them when it joined, and uses them until it joins again.
+    A node with a certificate received these when it joined, and keeps using them until it joins again.
     """
     if trust is None:
         return config.gateway.host, config.gateway.port

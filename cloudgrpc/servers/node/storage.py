@@ -1,7 +1,7 @@
-"""Open a node's chunk store: its folder, or its prefix of an object store.
+"""Open a node's chunk store, which is either a folder or a prefix in an object store.
 
-A node that registers with an empty store makes the gateway count all its copies as lost. So the data folder records
-which object store the node used, and a forgotten or mistyped --store is refused.
+If a node registers with an empty store, the gateway treats all of its copies as lost. To prevent that, the data folder
+records which object store the node used, and a missing or mistyped --store is rejected.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class UsedStore(msgspec.Struct, frozen=True):
 
 
 async def wait_for_disk(config: Config, node_id: str, url: str | None) -> None:
-    """Wait while the node's own disk is not mounted. Call it first: the disk may hold certificates and secrets, too."""
+    """Wait until the node's disk is mounted. Call this first: it may also contain certificates and secrets."""
     if url is None:
         await own_disk.wait_mounted(_folder(config, node_id))
 
@@ -53,9 +53,11 @@ async def wait_for_disk(config: Config, node_id: str, url: str | None) -> None:
 async def open_store(
     config: Config, node_id: str, url: str | None, capacity_bytes: int, stop: asyncio.Event
 ) -> NodeStore | None:
-    """Open the object store at `url`, or the node's folder without one. Return None if `stop` is set first.
+    """Open the object store at `url`, or the node's folder if `url` is None.
 
-    Raises: StoreMismatch, StoreForeign, StoreUnusable, UsageWrong, and the errors of `DiskStore.open`.
+    Return None if `stop` is set before the store opens.
+
+    Raises: StoreMismatch, StoreForeign, StoreUnusable, UsageWrong, and errors from `DiskStore.open`.
     """
     folder = _folder(config, node_id)
     record = config.data_folder / f"node_store_{node_id}.json"
@@ -86,17 +88,17 @@ async def open_store(
 
 
 def background_work(store: NodeStore, config: Config) -> list[Coroutine[Any, Any, None]]:
-    """Return what must run while the store serves."""
+    """Return the coroutines that must run while the store is in use."""
     return [store.watch(config.cluster.heartbeat_s)] if isinstance(store, BucketStore) else []
 
 
 def reserve_bytes(config: Config, store: NodeStore) -> int | None:
-    """Return what stays free on the disk that bounds the store's capacity, or None if no disk does."""
+    """Return how much space to keep free on the store's disk, or None if no disk limits its capacity."""
     return None if isinstance(store, BucketStore) or config.node.disk_grows else config.node.disk_reserve_mb * MIB
 
 
 def disk_share(config: Config, store: NodeStore) -> float | None:
-    """Return the share of its disk that the store's capacity follows, or None if the capacity is fixed."""
+    """Return the fraction of the disk that the store's capacity tracks, or None if the capacity is fixed."""
     is_following = shared_quotas.has_shared_quotas(config) and shared_quotas.is_measured_capacity(os.environ)
     if not is_following or reserve_bytes(config, store) is None:
         return None
@@ -105,7 +107,10 @@ def disk_share(config: Config, store: NodeStore) -> float | None:
 
 
 async def follow_disk(store: NodeStore, share: float) -> None:
-    """Set the store's capacity to a share of the space that other files leave. It stays if the disk fails."""
+    """Set the store's capacity to a fraction of the space not used by other files.
+
+    If the disk has failed, leave the capacity unchanged.
+    """
     with suppress(DiskFailed):
         free_bytes = (await store.free_space()).free_bytes
         store.capacity_bytes = shared_quotas.followed_capacity(
@@ -118,9 +123,9 @@ def _folder(config: Config, node_id: str) -> Path:
 
 
 async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:
-    """Open the node's object store, and retry for as long as its errors are transient. Raises: StoreUnusable.
+    """Open the node's object store, retrying on transient errors. Raises: StoreUnusable.
 
-    `instance_id`: that of the store which the node used before, or "" at its first start.
+    `instance_id` identifies the store that the node used before, and is "" on the first start.
     """
     logged_status = None
     while True:

@@ -43,7 +43,7 @@ def _whoami_parser() -> Parser:
 
 class AccountCommands:
     def __init__(self, session: Callable[[], Session], sign_in: SignInFlow, user: SignInPrompts) -> None:
-        """`session` returns the current session at each call. It raises SessionEnded if nobody is signed in."""
+        """`session` returns the current session on each call, or raises SessionEnded if no one is signed in."""
         self._session = session
         self._sign_in = sign_in
         self._user = user
@@ -87,7 +87,7 @@ class AccountCommands:
         return parser
 
     def _show(self, args: argparse.Namespace) -> None:
-        """Print who is signed in, and until when. `closes_at` is set only for a closed account that awaits deletion."""
+        """Print who is signed in and until when. `closes_at` is only set for a closed account awaiting deletion."""
         session = self._session()
         me = account.who_am_i(session)
         if args.json:
@@ -111,7 +111,7 @@ class AccountCommands:
         print(f"Your name is now {render.printable(name)}.")
 
     def _change_email(self, args: argparse.Namespace) -> None:
-        """Change the account's address. `change_email` asks for codes that go to the old and the new address."""
+        """Change the account's email address. `change_email` asks for the codes sent to the old and new addresses."""
         session = self._session()
         email = check_email(args.email)
         me = account.who_am_i(session)
@@ -137,7 +137,7 @@ class AccountCommands:
         print(f"Saved to {render.printable(str(path))}")
 
     def _close(self, _: argparse.Namespace) -> None:
-        """Explain the consequences, and close the account once the user has entered a mailed code (`prove`)."""
+        """Explain the consequences, then close the account once the user enters an emailed code (see `prove`)."""
         session = self._session()
         me = account.who_am_i(session)
         if me.closes_at:
@@ -162,11 +162,11 @@ def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
     """Return the account as JSON data.
 
     user_id email full_name
-    gateway                the gateway's address
-    created_at             when the account was created
-    session_expires_at     when the current session or key expires; null for a key without an end
-    key_name key_read_only only with an access key
-    closes_at              when the files of a closed account are deleted; null if the account is open
+    gateway                  the gateway's address
+    created_at               when the account was created
+    session_expires_at       when the current session or key expires; null for a key that never expires
+    key_name key_read_only   only present when using an access key
+    closes_at                when a closed account's files will be deleted; null if the account is open
     """
     return {
         "user_id": me.user_id,
@@ -186,7 +186,7 @@ def _check_target(path: Path, may_replace: bool) -> None:
         return
     if not may_replace:
         raise NameTaken.told(f"{path} already exists. Use --force to overwrite it.")
-    # Replacing a device such as /dev/null would harm other programs.
+    # Replacing a device such as /dev/null would break other programs.
     if not (path.is_file() or path.is_symlink()):
         raise LocalFile(path=path, reason="isn't a regular file")
 

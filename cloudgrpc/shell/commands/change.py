@@ -133,7 +133,7 @@ def add_yes(parser: Parser) -> None:
 
 class ChangeCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+        """Both callables look up the signed-in user on each call, and raise SessionEnded if no one is signed in."""
         self._session = session
         self._places = places
 

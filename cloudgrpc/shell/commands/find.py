@@ -1,4 +1,4 @@
-"""The shell's commands that look into many folders at once: find, du, favourites."""
+"""The shell's commands that work across many folders: find, du, favourites."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ def _favourites_parser() -> Parser:
 
 class FindCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+        """Both callables look up the signed-in user on each call, and raise SessionEnded if no one is signed in."""
         self._session = session
         self._places = places
 
@@ -149,9 +149,9 @@ class FindCommands:
         self._print(sorted(found, key=lambda place: path_key(place.path)), as_json=args.json)
 
     def _favourites(self, args: argparse.Namespace) -> None:
-        """Mark or unmark the named items as favourites. Without paths, or with --json, print all favourites.
+        """Add or remove the given favourites. Without paths, or with --json, print all favourites.
 
-        `attempts` lets the other items continue after a failure, and `finish` reports the failures.
+        `attempts` lets the remaining items continue after a failure, and `finish` reports the failures.
         """
         from cloudgrpc.client.favourites import favourites, set_favourite
 
@@ -196,9 +196,9 @@ class FindCommands:
         attempts.finish("measured")
 
     def _sums(self, place: RemotePlace, depth: int) -> Sums:
-        """Add up the sizes of all files below a place, with totals for `depth` levels of subfolders.
+        """Add up the sizes of all files under a path, with totals for `depth` levels of subfolders.
 
-        A search without criteria returns everything below the folder, which spares listing each subfolder.
+        A search with no criteria returns everything under the folder, which avoids listing each subfolder.
         """
         from cloudgrpc.client.search import search
         from cloudgrpc.shell.files.usage import Sums
@@ -218,9 +218,9 @@ class FindCommands:
 
 
 def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
-    """Split the arguments of `find` into the folder to search and the name to find, which is "" for any name.
+    """Split the `find` arguments into the folder to search and the name to look for ("" matches any name).
 
-    `name`: the value of --name. Raises: UsageWrong.
+    `name` is the value of --name. Raises: UsageWrong.
     """
     match words:
         case []:
@@ -237,10 +237,10 @@ def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
 
 
 def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:
-    """Return the search request for these options of `find`. Raises: UsageWrong.
+    """Build the search request for the given `find` options. Raises: UsageWrong.
 
-    `kind` is the value of --type: file, folder, a word of TYPES or a MIME type. `newer` is a date or an age such as
-    7d, counted back from `now`.
+    `kind` is the value of --type: file, folder, a key of `TYPES` or a MIME type. `newer` is a date, or an age such as
+    7d that's counted back from `now`.
     """
     request = pb.SearchFilesRequest(name=name, larger_than=larger_than)
     if kind in KINDS:

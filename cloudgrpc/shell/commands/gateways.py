@@ -1,4 +1,6 @@
-"""The shell's command `gateways`, which shows and deletes what this computer remembers. It calls no gateway."""
+"""The shell's `gateways` command, which lists and forgets the gateways saved on this computer. It never contacts a
+gateway.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,7 @@ if TYPE_CHECKING:
 
 class GatewayCommands:
     def __init__(self, store: SessionStore, connected: str) -> None:
-        """`connected`: the address of the gateway that this shell uses."""
+        """`connected` is the address of the gateway that this shell is using."""
         self._store = store
         self._trusted = KnownGateways(store.folder)
         self._connected = connected
@@ -45,10 +47,10 @@ class GatewayCommands:
         return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
 
     def _facts(self, address: str) -> dict[str, object]:
-        """Return what this computer remembers of a gateway, as JSON data.
+        """Return the details saved on this computer for a gateway, as JSON data.
 
-        "tls" is "ca" for stored authorities, "system" for those that the system trusts, and null if the gateway is
-        not known to use TLS. "is_last" marks the gateway of the last sign-in.
+        "tls" is "ca" for stored CA certificates, "system" for the CAs that the system trusts, or null if the gateway
+        isn't known to use TLS. "is_last" marks the gateway that was signed in to most recently.
         """
         sign_in = self._store.known(address)
         roots = self._trusted.roots(address)
@@ -73,7 +75,7 @@ class GatewayCommands:
         address = (self._connected if args.address is None else args.address).strip().lower()
         if address not in self._addresses():
             raise GatewayUnknown(address=address)
-        # The session goes first: a token that TLS has protected must never be sent in plaintext.
+        # Remove the session first: a token that was protected by TLS must never be sent in plaintext.
         self._store.forget_gateway(address)
         self._trusted.forget(address)
         print(

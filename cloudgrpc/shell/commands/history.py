@@ -1,4 +1,4 @@
-"""The shell's commands for deleted files and older versions: trash, restore, versions, rewind."""
+"""The shell's commands for deleted files and previous versions: trash, restore, versions, rewind."""
 
 from __future__ import annotations
 
@@ -109,7 +109,7 @@ class _VersionsParser(Parser):
 
 class HistoryCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+        """Both callables look up the signed-in user on each call, and raise SessionEnded if no one is signed in."""
         self._session = session
         self._places = places
 

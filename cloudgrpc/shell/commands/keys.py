@@ -1,4 +1,4 @@
-"""The shell's command for access keys: keys."""
+"""The shell's `keys` command, which manages access keys."""
 
 from __future__ import annotations
 

@@ -123,10 +123,10 @@ class LinkCommands:
         links.end(links.find(args.link), is_json=args.json)
 
     def _options(self, args: argparse.Namespace) -> pb.LinkOptions:
-        """Return the link options that the user gave. The others stay unset, so that a change leaves them as they are.
+        """Return the link options that the user specified. The rest are left unset, so an update doesn't touch them.
 
-        An empty `until` or `password` removes the expiry or the password. `hide_position` makes the link serve
-        pictures and videos without the place where they were taken.
+        An empty `until` or `password` removes the expiry date or password. `hide_position` makes the link serve photos
+        and videos without their location data.
         """
         if not 0 <= (args.downloads or 0) <= MAX_DOWNLOADS:
             raise UsageWrong(reason=f"--downloads must be between 0 and {MAX_DOWNLOADS}")
@@ -146,7 +146,10 @@ class LinkCommands:
 
 
 def _read_password() -> str:
-    """Read a password. As an argument, it would be in the history and visible to other users of the machine."""
+    """Read a password from a prompt or standard input.
+
+    A command-line argument would be saved in the history and visible to other users of the machine.
+    """
     try:
         password = getpass.getpass("Link password: ") if terminal.can_ask() else sys.stdin.readline()
     except EOFError:

@@ -65,9 +65,9 @@ class LocalCommands:
 
 
 def run_local(command: str, *, is_prompting: bool) -> None:
-    """Run a command in the system's shell. At the prompt, "" opens that shell.
+    """Run a command in the system shell. At the prompt, an empty command opens that shell.
 
-    Raises: UsageWrong, LocalFile; LocalCommandFailed in a script, so that it stops.
+    Raises: UsageWrong, LocalFile; LocalCommandFailed in a script, so that the script stops.
     """
     words = command.split()
     if words[:1] == ["cd"] and set(command).isdisjoint(";&|"):
@@ -75,7 +75,7 @@ def run_local(command: str, *, is_prompting: bool) -> None:
     if not words and not is_prompting:
         raise UsageWrong(reason="! must be followed by a command")
     started = console.shell_command(command if words else "", is_interactive=is_prompting)
-    # The command must not read a script's next lines.
+    # The command mustn't consume the rest of the script from standard input.
     stdin = None if is_prompting else subprocess.DEVNULL
     sys.stdout.flush()
     try:
@@ -83,7 +83,7 @@ def run_local(command: str, *, is_prompting: bool) -> None:
     except OSError as error:
         raise LocalFile(path=error.filename or "System shell", reason=error.strerror or error) from error
     while is_prompting and process.returncode is None:
-        # Ctrl-C is meant for the command, which may keep running, as an editor does.
+        # Ctrl-C is meant for the command, which may keep running (an editor, for example).
         with suppress(KeyboardInterrupt):
             process.wait()
     if process.wait() and not is_prompting:

@@ -50,12 +50,14 @@ def _pwd_parser() -> Parser:
 
 
 class ListParser(Parser):
-    """Accepts the habit `ls -lh`. Sizes are always readable, and -h alone still asks for help."""
+    """Accepts `ls -lh`, which people type out of habit. Sizes are always human-readable, and -h alone still
+    shows help.
+    """
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # as in Parser
         words = list(args or ())
         end = words.index("--") if "--" in words else len(words)
-        # In a group such as -lh, the h becomes the flag -a, which has no effect.
+        # In combined flags such as -lh, replace h with a, because -a has no effect.
         words[:end] = [word.replace("h", "a") if re.fullmatch("-[laARh]{2,}", word) else word for word in words[:end]]
         return super().parse_args(words, namespace)
 
@@ -141,7 +143,7 @@ def _cat_parser() -> Parser:
 
 class LookCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+        """Both callables look up the signed-in user on each call, and raise SessionEnded if no one is signed in."""
         self._session = session
         self._places = places
 
@@ -220,7 +222,7 @@ class LookCommands:
 
 
 def _folder_to_enter(places: Places, word: str) -> RemotePlace:
-    """Return what `word` names. `~` is the root folder, unless something has that name."""
+    """Return the item that `word` refers to. `~` means the root folder, unless an item has that name."""
     try:
         return places.find(word)
     except Missing:
@@ -230,7 +232,7 @@ def _folder_to_enter(places: Places, word: str) -> RemotePlace:
 
 
 def _draw(tree: Tree, top: RemotePlace) -> None:
-    """Print a folder as a tree, in ASCII if the output cannot show box characters, and then the counts."""
+    """Print a folder as a tree, followed by the counts. Use ASCII if box-drawing characters can't be shown."""
     print(render.styled(render.printable(top.path), render.FOLDER))
     for branch in tree.branches(top):
         place = branch.place
@@ -244,9 +246,9 @@ def _draw(tree: Tree, top: RemotePlace) -> None:
 
 
 def _tree_facts(branches: Iterator[Branch]) -> Iterator[dict[str, object]]:
-    """Yield each file and folder of a tree as JSON data.
+    """Yield each file and folder in a tree as JSON data.
 
-    It contains the fields of `entries.facts` and "depth", which is 1 for what lies directly in the listed folder.
+    Each item has the fields of `entries.facts` plus "depth", which is 1 for direct children of the listed folder.
     """
     from cloudgrpc.shell.files.entries import facts
 

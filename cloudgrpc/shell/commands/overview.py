@@ -1,4 +1,4 @@
-"""The shell's commands that give an overview: `storage` shows what uses the quota, `history` lists recent events."""
+"""The shell's overview commands: `storage` shows quota usage and `history` lists recent events."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def _history_parser() -> Parser:
 
 class OverviewCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """`session` returns the current session at each call. It raises SessionEnded if nobody is signed in."""
+        """`session` is a callable that returns the current session, or raises SessionEnded if no one is signed in."""
         self._session = session
         self._places = places
 
@@ -78,9 +78,10 @@ class OverviewCommands:
         ]
 
     def _storage(self, args: argparse.Namespace) -> None:
-        """Show the quota, what uses it and which purchases it consists of.
+        """Show the quota, how it's used and the purchases that make it up.
 
-        --auto-free first sets whether the oldest trash and versions are deleted when an upload does not fit.
+        If --auto-free is given, first update that setting. It controls whether the oldest trash items and previous
+        versions are deleted when an upload doesn't fit.
         """
         from cloudgrpc.shell.files import storage_bar
         from cloudgrpc.shell.payments import sources
@@ -93,7 +94,7 @@ class OverviewCommands:
         try:
             offer = tiers(session.gateway, session.token)
         except SessionNeeded:
-            # An access key may see no payments.
+            # Access keys aren't allowed to see payments.
             offer = None
         if args.json:
             render.print_json(storage_bar.facts(info, usage) | sources.facts(offer))
@@ -129,9 +130,9 @@ def _facts(entry: pb.HistoryEntry) -> dict[str, object]:
     """Return an event as JSON data.
 
     time
-    type        such as "file.uploaded"
-    message     a sentence for people
-    by          the e-mail address of the user who caused the event; null if the cluster did
+    type        e.g. "file.uploaded"
+    message     a human-readable description
+    by          email address of the user who caused the event; null if the cluster caused it
     details     an object whose fields depend on the type
     """
     return {

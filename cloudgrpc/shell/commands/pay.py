@@ -147,7 +147,7 @@ class PayCommands:
         return parser
 
     def _tiers(self, args: argparse.Namespace) -> None:
-        """Show the tiers, and propose the cheapest purchase that adds --need plus what the account itself lacks."""
+        """Show the tiers and suggest the cheapest purchase that covers --need plus the account's shortfall."""
         offer, is_mine = self._offers(args.email)
         if offer.has_no_shop and not args.json:
             raise NotSelling
@@ -162,9 +162,9 @@ class PayCommands:
             print(f"\n{offers.proposal_words(offer, needed_bytes)}")
 
     def _offers(self, email: str | None) -> tuple[pb.GetStorageTiersResponse, bool]:
-        """Return the tiers on sale, and whether they include what this user has bought.
+        """Return the tiers on sale, and whether the response includes the user's purchases.
 
-        Prices are public, so this works without a session, too, unless `email` names an account.
+        Prices are public, so a session is only required if `email` is given.
         """
         if email:
             return tiers(self._gateway, self._session(email).token), True
@@ -204,9 +204,9 @@ class PayCommands:
             print(render.printable(f"Payment {short(payment)}: {payment.message}"))
 
     def _redeem(self, args: argparse.Namespace) -> None:
-        """Redeem a voucher. A user at a terminal first sees its effect and is asked.
+        """Redeem a voucher. At a terminal, show a preview and ask for confirmation first.
 
-        A preview with a `payment_id` means that this user has redeemed the code before, so nothing is asked.
+        If the preview has a `payment_id`, this user has already redeemed the code, so there's nothing to confirm.
         """
         session = self._session(args.email)
         code = "".join(args.code)
@@ -241,7 +241,7 @@ class PayCommands:
         receipt.show(reply.payment)
         print()
         if reply.payment.mode == TRANSFER and reply.payment.status == State.PENDING:
-            # The operator may have given the number up since the order.
+            # The admin may have removed the payment number since the order was placed.
             places = tiers(self._gateway, session.token).places
             print("\n".join(transfers.instructions(reply.payment, places)))
         else:
@@ -283,9 +283,9 @@ class PayCommands:
         print("If you're charged anyway, the storage will still be added.")
 
     def _session(self, email: str | None) -> Session:
-        """Return a session for the account `email`, and sign in first if necessary. None means the current account.
+        """Return a session for the account `email` (None for the current one), signing in if necessary.
 
-        Raises: SessionEnded if nobody is signed in, or in a script that is not signed in as `email`; the errors of
+        Raises: SessionEnded if no one is signed in, or if a script isn't signed in as `email`; any error from
         `SignInFlow.login`.
         """
         if not email:
@@ -301,9 +301,11 @@ class PayCommands:
 
 
 def _only(under_way: Sequence[pb.PaymentRecord]) -> str:
-    """Return the ID of the payment to cancel, or "" if the user cancelled. If several are open, ask the user.
+    """Return the ID of the payment to cancel, asking the user to choose if several are pending.
 
-    Raises: UsageWrong in a script, if several payments are open.
+    Return "" if the user doesn't choose one.
+
+    Raises: UsageWrong if several payments are pending and this is a script.
     """
     index: int | None = 0
     if len(under_way) > 1:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
-# This many digits of a session's ID are shown, which is enough to tell a user's sessions apart.
+# The number of session ID digits to display: enough to tell a user's sessions apart.
 SHOWN_ID = 8
 
 
@@ -108,7 +108,7 @@ class SessionCommands:
 
     def _logout(self, _: argparse.Namespace) -> None:
         sign_in = self._store.signed_in(self._gateway.address)
-        # An expired session raises NotSignedIn. The user is signed out then, too.
+        # An expired session raises NotSignedIn, but then the user is already signed out.
         with suppress(NotSignedIn):
             account.sign_out(self._session())
         self._store.forget(self._gateway.address)
@@ -151,9 +151,9 @@ class SessionCommands:
 
 
 def _named(beginning: str, sessions: Sequence[pb.SessionInfo]) -> pb.SessionInfo:
-    """Return the one session whose ID begins with `beginning`.
+    """Return the session whose ID starts with the given prefix.
 
-    Raises: SessionUnknown; UsageWrong if several IDs begin with it.
+    Raises: SessionUnknown; UsageWrong if several sessions match.
     """
     found = [session for session in sessions if beginning and session.session_id.startswith(beginning)]
     if not found:

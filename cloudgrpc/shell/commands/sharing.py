@@ -1,4 +1,4 @@
-"""The shell's commands for sharing: share, unshare, shares, shared."""
+"""The shell's sharing commands: share, unshare, shares, shared."""
 
 from __future__ import annotations
 
@@ -90,7 +90,9 @@ class SharingCommands:
     def __init__(
         self, session: Callable[[], Session], places: Callable[[], Places], is_in_script: Callable[[], bool]
     ) -> None:
-        """`session` and `places` look up the signed-in user at each call, and raise SessionEnded if there is none."""
+        """`session` and `places` look up the signed-in user on every call, and raise SessionEnded if there
+        isn't one.
+        """
         self._is_in_script = is_in_script
         self._session = session
         self._places = places
@@ -146,7 +148,7 @@ class SharingCommands:
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
-        # In a script, the rest of the script would be read as the list.
+        # In a script, reading stdin would consume the rest of the script as the recipient list.
         if args.who == "-" and self._is_in_script():
             raise UsageWrong(
                 reason="- can't be used in a script; instead, run: cloudgrpc shell share - PATH < list.txt"

@@ -1,4 +1,4 @@
-"""The shell's commands for transfers: upload, download, uploads, sync."""
+"""The shell's transfer commands: upload, download, uploads, sync."""
 
 from __future__ import annotations
 
@@ -200,9 +200,10 @@ class TransferCommands:
     def __init__(
         self, session: Callable[[], Session], places: Callable[[], Places], is_typed: Callable[[], bool]
     ) -> None:
-        """`session` and `places` look up the signed-in user at each call, and raise SessionEnded if there is none.
+        """`session` and `places` look up the signed-in user on every call, and raise SessionEnded if there isn't one.
 
-        `is_typed` returns whether the command is a line of the prompt or of a script, not the program's arguments.
+        `is_typed` returns whether the command came from the prompt or a script, rather than from the program's
+        arguments.
         """
         self._is_typed = is_typed
         self._session = session
@@ -238,7 +239,7 @@ class TransferCommands:
         drop.add_argument("--all", action="store_true", help="discard all of your own resumable uploads")
         return parser
 
-    # The following methods import the modules for transfers only when needed, so that other commands start faster.
+    # The methods below import the transfer modules lazily so that other commands start faster.
 
     def _upload(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.uploading import Uploading, UploadOptions

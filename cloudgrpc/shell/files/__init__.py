@@ -1,1 +1,1 @@
-"""What the shell's commands do with files and folders in the drive, and what they print."""
+"""The logic and output of the shell's file and folder commands."""

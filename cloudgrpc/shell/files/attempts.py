@@ -1,4 +1,4 @@
-"""Apply one operation to several items: continue after a failure, and report all failures at the end."""
+"""Apply an operation to several items, continuing after failures and reporting them all at the end."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ class Attempts:
 
     @contextmanager
     def one(self) -> Iterator[None]:
-        """Count one attempt, and keep its failure for `finish`.
+        """Count an attempt and, if it fails, record the error for `finish`.
 
-        Raises: errors that would make all other attempts fail as well, such as an unreachable gateway.
+        Raises: errors that would make every other attempt fail too, such as an unreachable gateway.
         """
         self._made += 1
         try:
@@ -36,7 +36,7 @@ class Attempts:
 
     @contextmanager
     def naming(self) -> Iterator[None]:
-        """Count a failed attempt if the block looks up a path or ID that does not exist."""
+        """Record a failed attempt if the block looks up a path or ID that doesn't exist."""
         try:
             yield
         except (Missing, BadInput, UsageWrong) as error:
@@ -44,7 +44,7 @@ class Attempts:
             self._failures.append(error)
 
     def named(self, places: Places, words: Sequence[str]) -> list[RemotePlace]:
-        """Return the files and folders to which the words refer, without duplicates. Expand wildcards."""
+        """Resolve paths, IDs and wildcards to a list of files and folders without duplicates."""
         found: dict[str, RemotePlace] = {}
         for word in words:
             with self.naming():
@@ -52,10 +52,10 @@ class Attempts:
         return list(found.values())
 
     def finish(self, done: str) -> None:
-        """Report the failures, if there are any. `done`: what should have happened, such as "deleted".
+        """Report any failures. `done` is the past participle to use in the summary, such as "deleted".
 
-        Raises: the failure itself if there was only one attempt. After several attempts, it prints each failure and
-        raises a summary, which has the type of the first failure.
+        Raises: the original error if there was only one attempt. Otherwise, each error is printed and a summary is
+        raised, with the same type as the first error.
         """
         if not self._failures:
             return

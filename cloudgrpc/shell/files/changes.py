@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 
 
 class Changes:
-    """Create, move and copy files and folders of the signed-in user."""
+    """Creates, moves and copies the signed-in user's files and folders."""
 
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
 
     def make_folders(self, words: Sequence[str], with_parents: bool) -> None:
-        """Create folders. Raises: one error for all failures."""
+        """Create folders. Raises: a single error covering all failures."""
         attempts = Attempts()
         for word in words:
             with attempts.one():
@@ -41,9 +41,9 @@ class Changes:
         attempts.finish("created")
 
     def move(self, words: Sequence[str], to: str, if_version: int | None) -> None:
-        """Move files and folders, or rename a single one.
+        """Move files and folders, or rename a single item.
 
-        Raises: UsageWrong; Missing if the target does not exist; one error for all failures.
+        Raises: UsageWrong; Missing if the target doesn't exist; a single error covering all failures.
         """
 
         def move(source: RemotePlace, target: Target) -> None:
@@ -57,7 +57,7 @@ class Changes:
     ) -> None:
         """Copy files and folders.
 
-        Raises: UsageWrong; Missing if the target does not exist; one error for all failures.
+        Raises: UsageWrong; Missing if the target doesn't exist; a single error covering all failures.
         """
         if if_version is not None and not may_replace:
             raise UsageWrong(reason="--if-version requires --replace, because it applies to the file being replaced")
@@ -82,10 +82,11 @@ class Changes:
         change: Callable[[RemotePlace, Target], None],
         done: str,
     ) -> None:
-        """Apply `change`, a move or a copy, to everything that `words` name, and report the failures at the end.
+        """Apply `change` (a move or a copy) to each source, and report any failures at the end.
 
-        `to` must be an existing folder, but for a single source it may also be the new name. `if_version` is only
-        checked here to refer to one file. `done` is the verb for the summary of failures, such as "moved".
+        `to` must be an existing folder or, if there's only one source, its new name. `if_version` is only used here to
+        check that the source is a single file. `done` is the past participle to use in the failure summary, such as
+        "moved".
         """
         attempts = Attempts()
         sources = attempts.named(self._places, words)
@@ -99,21 +100,21 @@ class Changes:
         attempts.finish(done)
 
     def _target(self, word: str, source: RemotePlace) -> Target:
-        """Return the target for a single item. If `word` is no existing folder, it is the item's new name."""
+        """Return the target for a single item. If `word` isn't an existing folder, it's the item's new name."""
         try:
             found = self._places.find(word)
         except Missing:
-            # A file's new name must not end with a slash.
+            # A file's new name can't end with a slash.
             if ID.fullmatch(word) or (word.endswith("/") and not source.is_folder):
                 raise
             return Target(*self._places.new(word))
-        # A folder cannot move into itself. So if `word` finds the source, it is the source's name in another Unicode
-        # form, and the user wants to rename the folder.
+        # A folder can't be moved into itself. If `word` resolves to the source, it must be the same name in a different
+        # Unicode form, so treat this as a rename.
         if found.is_folder and found.entry_id != source.entry_id:
             return Target(self._places.folder(word), "")
         if self._places.address(found.path).parent.is_shared_list:
             raise UsageWrong(reason=f"{found.path} can't be replaced because it was shared without its parent folder")
-        # A name that only looks like the typed one is never replaced.
+        # Never replace an item whose name only looks like the one the user typed.
         is_exact = ID.fullmatch(word) or name_key(self._places.address(word).name) == name_key(found.name)
         return Target(*self._places.new(found.path if is_exact else word))
 
@@ -133,7 +134,7 @@ def words_of(place: RemotePlace) -> str:
 
 
 def _taken(path: str, is_final: bool) -> CloudError:
-    """Return the error for a name that already exists. `is_final`: do not suggest --replace, which would fail, too."""
+    """Return the error for a name conflict. Set `is_final` if --replace wouldn't help, to avoid suggesting it."""
     if is_final:
         return NameTaken(name=path)
     return NameTaken.told(f"{path} already exists. Add --replace to save the copy as a new version.")

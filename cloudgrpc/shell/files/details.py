@@ -1,4 +1,4 @@
-"""Show all details of one file or folder, for `stat`."""
+"""Show the full details of a file or folder, for `stat`."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ class Details:
         self._is_key = is_access_key(session.token)
 
     def facts(self, place: RemotePlace) -> dict[str, object]:
-        """Return the details as JSON data: the fields of `entries.facts` and these two.
+        """Return the details as JSON data: the fields from `entries.facts`, plus the following.
 
-        owner        an e-mail address; null for the folders that list what other users share
+        owner        email address; null for the virtual folders that list other users' shares
         shared_with  a list of {"email", "permission", "shared_at", "until", "through"}. `until` is null if the share
                      never expires. `through` is the path of the shared folder that contains this item, or null if the
-                     item itself is shared. The list is null with an access key, which cannot see shares.
+                     item itself is shared. The list is null for access keys, which can't see shares.
         """
         whole = self._places.with_details(place)
         shares = [
@@ -55,10 +55,10 @@ class Details:
             print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{render.printable(words)}")
 
     def _lines(self, place: RemotePlace) -> Iterator[tuple[str, str]]:
-        """Yield the label and the text of each line that `stat` prints.
+        """Yield the label and value of each line that `stat` prints.
 
-        "Modified" is the time that the file had on its computer, if that is known, and "Uploaded" then adds when the
-        drive got it. `through` is the shared folder above the item by which somebody has access.
+        "Modified" is the file's original modification time, if known. In that case, "Uploaded" shows when the file
+        reached the drive. `through` is the parent folder that a share is inherited from.
         """
         yield "Path", place.path
         if place.file:
@@ -81,7 +81,7 @@ class Details:
         if mode := mode_cell(place):
             yield "Mode", mode
         yield "Owner", place.owner_email
-        # The permission is that of the account, and a key may allow less.
+        # This is the account's permission. An access key may be more restricted.
         if not self._is_key:
             yield "You can", MAY.get(place.permission, place.permission)
         for share, through in self._shares(place):
@@ -93,14 +93,14 @@ class Details:
     def _shares(self, place: RemotePlace) -> list[tuple[pb.ShareEntry, str]]:
         """Return the shares that give other users access to a file or folder.
 
-        The shares of the item itself come first, then those of the folders above it, the nearest first. Each share
-        comes with the path of the shared folder, or with "" if the item itself is shared.
+        Direct shares come first, followed by those inherited from parent folders, nearest first. Each share is paired
+        with the path of the shared folder, or with "" for a direct share.
         """
         if self._is_key or place.permission != "own" or not place.entry_id:
             return []
         direct = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
 
-        # Of the folders above the item, the nearest has the longest path.
+        # The nearest parent folder has the longest path.
         of_folders_above = [share for share in self._all_shares if _is_above(share, place.path)]
         of_folders_above.sort(key=lambda share: len(share.path), reverse=True)
         inherited = [(share, share.path) for share in of_folders_above]
@@ -112,7 +112,7 @@ class Details:
 
 
 def _is_above(share: pb.ShareEntry, path: str) -> bool:
-    """Return whether the share is of a folder above `path`. A share has no path if its folder is in the trash."""
+    """Return whether the share is on an ancestor of `path`. Shares on folders in the trash have no path."""
     return bool(share.path) and name_key(path).startswith(f"{name_key(share.path)}/")
 
 

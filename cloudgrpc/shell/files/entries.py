@@ -1,4 +1,4 @@
-"""Describe a file or folder: as JSON data for programs, and as cells of a table for people."""
+"""Format files and folders as JSON data or as table cells."""
 
 from __future__ import annotations
 
@@ -18,24 +18,25 @@ if TYPE_CHECKING:
 def facts(place: RemotePlace) -> dict[str, object]:
     """Return a file or folder as JSON data.
 
-    path name   as a user types them
-    kind        "file" or "folder"
-    id          null for the root folder, and for the folders that list what other users share
-    size        bytes of the newest version; null for a folder
-    total_bytes the size of a file, or that of all files in and below a folder; null if unknown
-    files       number of files directly in a folder; null for a file, or if unknown
-    type        such as "image/png"; null for a folder
-    version     number of the newest version; null for a folder
-    checksum    of the newest version; null for a folder
-    created_at modified_at          when the first and the newest version were stored; null if unknown
-    modified_ns the time of change that came with it, in nanoseconds since 1970; null if none did
-    mode        in octal, such as "0644"; null if unknown
-    link_target null unless it is a symbolic link
-    is_shared   whether it is shared with other users
-    is_deleted  whether it is in the trash
-    permission  what the user may do: "own", "write" or "read"
+    path, name   as a user would type them
+    kind         "file" or "folder"
+    id           null for the root folder and for the virtual folders that list other users' shares
+    size         size of the latest version in bytes; null for a folder
+    total_bytes  size of a file, or of all files in a folder and its subfolders; null if unknown
+    files        number of files directly in a folder; null for a file, or if unknown
+    type         e.g. "image/png"; null for a folder
+    version      latest version number; null for a folder
+    checksum     checksum of the latest version; null for a folder
+    created_at   when the first version was stored; null if unknown
+    modified_at  when the latest version was stored; null if unknown
+    modified_ns  original modification time in nanoseconds since 1970; null if none was provided
+    mode         in octal, e.g. "0644"; null if unknown
+    link_target  null unless the item is a symbolic link
+    is_shared    whether the item is shared with other users
+    is_deleted   whether the item is in the trash
+    permission   the user's access level: "own", "write" or "read"
     """
-    # A message without any field stands in for what is missing. Its texts are empty, and `or None` makes them null.
+    # Fall back to empty messages. Their string fields are empty, which `or None` turns into null.
     file = place.file or pb.FileEntry()
     entry = place.file or place.folder or pb.FolderEntry()
     attributes = entry.attributes
@@ -65,7 +66,10 @@ def facts(place: RemotePlace) -> dict[str, object]:
 
 
 def size_cell(place: RemotePlace) -> str:
-    """Return the size of a file, or what a folder holds. Scripts count the words, so they get no folder's size."""
+    """Return a file's size or a summary of a folder's contents.
+
+    Folder sizes are only shown at a terminal, because scripts rely on the number of words.
+    """
     if place.file:
         return format_size(place.file.file_size)
     size = total_bytes(place) if sys.stdout.isatty() else None
@@ -73,7 +77,7 @@ def size_cell(place: RemotePlace) -> str:
 
 
 def total_bytes(place: RemotePlace) -> int | None:
-    """Return the size of all files in and below a folder, or None if it is unknown."""
+    """Return the total size of the files in a folder and its subfolders, or None if unknown."""
     return place.folder.total_bytes if place.folder and place.folder.HasField("total_bytes") else None
 
 
@@ -86,7 +90,7 @@ def _counts(place: RemotePlace) -> str:
 
 
 def file_count(place: RemotePlace) -> int | None:
-    """Return the number of files directly in a folder. Return None for a file, and if the number is unknown."""
+    """Return the number of files directly in a folder, or None if it's unknown or `place` is a file."""
     return place.folder.file_count if place.folder and place.folder.file_count != UNTOLD else None
 
 
@@ -96,14 +100,14 @@ def modified_cell(place: RemotePlace) -> str:
 
 
 def modified_at(entry: pb.FileEntry | pb.FolderEntry) -> str:
-    """Return the time of change that came with an entry, or else the time of upload, as RFC 3339 text."""
+    """Return an entry's original modification time, or failing that its upload time, in RFC 3339 format."""
     if entry.attributes.HasField("modified_ns"):
         return rfc3339(entry.attributes.modified_ns // 1000)
     return entry.modified_at or entry.created_at
 
 
 def mode_cell(place: RemotePlace) -> str:
-    """Return the mode as `ls -l` of Unix writes it, or "" if it is unknown."""
+    """Return the mode in the style of Unix `ls -l`, or "" if unknown."""
     entry = place.file or place.folder
     if link_target(place):
         return stat.filemode(stat.S_IFLNK | 0o777)
@@ -125,10 +129,7 @@ def version_cell(place: RemotePlace) -> str:
 
 
 def shared_cell(place: RemotePlace) -> str:
-    """Return "yes" if the user shares this item of their own, else "".
-
-    For an item of another user, return the permission.
-    """
+    """Return the "Shared" cell: "yes" or "" for the user's own items, and the permission for anyone else's."""
     if place.permission != "own":
         return place.permission
     entry = place.file or place.folder
@@ -136,7 +137,7 @@ def shared_cell(place: RemotePlace) -> str:
 
 
 def name_cell(place: RemotePlace, name: str) -> str:
-    """Return the name to print in a table. `name`: how the table names the item, such as a path."""
+    """Return the "Name" cell. `name` is the text to display for the item, such as its path."""
     arrow = f" -> {render.printable(link_target(place))}" if link_target(place) else ""
     return render.path_words(name, place.is_folder) + arrow + ("  (in the trash)" if place.is_deleted else "")
 

@@ -1,4 +1,4 @@
-"""Draw a folder as a tree, and print each line as soon as it is known."""
+"""Draw a folder as a tree, printing each line as soon as it's available."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ Thing = TypeVar("Thing")
 
 @dataclass(frozen=True)
 class Branch:
-    # These lines of the tree are drawn before the name, such as "│   ├── ".
+    # The tree lines drawn before the name, such as "│   ├── ".
     lines: str
     place: RemotePlace
-    # An item directly in the drawn folder has the depth 1.
+    # The nesting level: 1 for items directly in the top folder.
     depth: int
 
 
 @dataclass
 class Tree:
     places: Places
-    # This many levels are drawn. With 0, all are.
+    # The number of levels to draw, or 0 for all.
     depth: int
     are_files_left_out: bool
-    # This many folders were drawn so far.
+    # The number of folders drawn so far.
     folders: int = field(default=0, init=False)
     files: int = field(default=0, init=False)
 
     def branches(self, top: RemotePlace) -> Iterator[Branch]:
-        """Yield the contents of the folder `top` in the order in which they are drawn. Raises: Missing."""
+        """Yield the contents of the folder `top` in drawing order. Raises: Missing."""
         stack = [(with_last(self._inside(top)), "")]
         while stack:
             inner, lines = stack[-1]
@@ -46,7 +46,7 @@ class Tree:
                 stack.pop()
                 continue
             except Missing:
-                # Another client may delete a subfolder while the tree is drawn.
+                # Another client may delete a subfolder while the tree is being drawn.
                 stack.pop()
                 if not stack:
                     raise
@@ -66,7 +66,7 @@ class Tree:
 
 
 def with_last(things: Iterable[Thing]) -> Iterator[tuple[Thing, bool]]:
-    """Yield each item, and whether it is the last."""
+    """Yield `(item, is_last)` for each item."""
     waiting: list[Thing] = []
     for thing in things:
         if waiting:

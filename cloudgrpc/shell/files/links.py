@@ -1,4 +1,4 @@
-"""Create, list, change and end the user's public links."""
+"""Create, list, update and disable the user's public links."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class OwnLinks:
             )
 
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
-        """Change a link's options. A change without options is allowed only to resume a suspended link."""
+        """Update a link's options. At least one option is required, except when resuming a suspended link."""
         if not options.ListFields() and link.state != "suspended":
             raise UsageWrong(reason="specify an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
@@ -52,7 +52,7 @@ class OwnLinks:
             print("\n".join(map(_block, links)) or "You don't have any public links. To create one, run: link PATH")
 
     def find(self, word: str) -> pb.LinkInfo:
-        """Return the link with this ID, address or path. Raises: LinkUnknown, UsageWrong if several match."""
+        """Return the link with this ID, URL or path. Raises: LinkUnknown; UsageWrong if several match."""
         links = list(sharing.links(self._session))
         found = [link for link in links if _is_named(link, word)]
         if not found:
@@ -76,7 +76,7 @@ def _is_named(link: pb.LinkInfo, word: str) -> bool:
 
 
 def _block(link: pb.LinkInfo) -> str:
-    """Return lines instead of a table's row, in which the address would be broken and could not be copied."""
+    """Format a link as several lines. In a table row, the URL would be broken up and couldn't be copied."""
     address = render.printable(link.url) or "(the URL can no longer be shown)"
     about = f"{link_text.terms(link)}; {link_text.use(link)}"
     return f"{link.link_id[:ID_LETTERS]}  {link_text.title(link)}\n  {address}\n  {about}"

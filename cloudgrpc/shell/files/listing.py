@@ -1,4 +1,4 @@
-"""List folders for `ls`, as tables or as JSON data. Print each page as soon as it arrives."""
+"""List folders for `ls`, as tables or JSON. Each page is printed as soon as it arrives."""
 
 from __future__ import annotations
 
@@ -46,7 +46,10 @@ class Listing:
         self._options = options
 
     def show(self, words: Sequence[str]) -> None:
-        """Print the named files first, then the contents of each named folder. Raises: one error for all failures."""
+        """Print the given files, followed by the contents of each given folder.
+
+        Raises: a single error covering all failures.
+        """
         attempts = Attempts()
         self._places.expect_listing(**self._details(with_checksums=False))
         found = attempts.named(self._places, words)
@@ -61,7 +64,7 @@ class Listing:
         attempts.finish("listed")
 
     def facts(self, words: Sequence[str]) -> Iterator[dict[str, object]]:
-        """Yield the named files and the contents of the named folders as JSON data. Raises: Missing."""
+        """Yield the given files and the contents of the given folders as JSON data. Raises: Missing."""
         self._places.expect_listing(**self._details(with_checksums=True))
         for found in self._places.expand(words):
             if not found.is_folder:
@@ -80,7 +83,7 @@ class Listing:
     def _levels(
         self, top: RemotePlace, with_checksums: bool
     ) -> Iterator[tuple[RemotePlace, Iterator[list[RemotePlace]]]]:
-        """Yield the folder with its pages. For a recursive listing, continue with all folders below it."""
+        """Yield `(folder, pages)` for `top` and, in a recursive listing, for every folder below it."""
         waiting = [top]
         while waiting:
             folder = waiting.pop()
@@ -91,14 +94,14 @@ class Listing:
     def _read_pages(
         self, inner: list[RemotePlace], folder: RemotePlace, is_top: bool, with_checksums: bool
     ) -> Iterator[list[RemotePlace]]:
-        """Yield the pages of a folder. For a recursive listing, add the subfolders to `inner`."""
+        """Yield a folder's pages. In a recursive listing, also append its subfolders to `inner`."""
         try:
             for page in self._places.pages(folder, ahead=True, **self._details(with_checksums)):
                 if self._options.is_recursive:
                     inner += [place for place in page if place.is_folder and not place.is_deleted]
                 yield page
         except Missing:
-            # Another client may delete a subfolder while the listing runs. Only the folder that the user named must
+            # Another client may delete a subfolder during the listing. Only the folder that the user asked for has to
             # exist.
             if is_top:
                 raise
@@ -108,9 +111,9 @@ class Listing:
         return {"with_trash": self._options.with_trash, "with_checksums": with_checksums, "briefly": briefly}
 
     def _print(self, pages: Iterable[list[RemotePlace]], name: Callable[[RemotePlace], str]) -> None:
-        """Print the pages as one table while they arrive. The first page decides which columns fit.
+        """Print the pages as a single table as they arrive. The first page determines which columns fit.
 
-        `name` returns the text by which the table names an entry.
+        `name` returns the text to display for an entry.
         """
         table = None
         columns = LONG
@@ -125,15 +128,15 @@ class Listing:
             print("This folder is empty.")
 
     def _columns(self, page: Sequence[RemotePlace], names: Sequence[str]) -> Columns:
-        """Return the columns of the table.
+        """Return the table's columns.
 
-        Omit the IDs if the names would not fit beside them. Always show them if deleted files are listed, or if the
-        output is not a terminal.
+        The ID column is omitted if it wouldn't leave enough space for the names. It's always shown if deleted files are
+        listed or the output isn't a terminal.
         """
         if page[0].is_shared_list:
             return {}
         without = LONG if self._options.is_long else SHORT
-        # Only a terminal gets this column, because scripts count the columns.
+        # Only add this column at a terminal, because scripts rely on the column positions.
         if self._options.is_long and sys.stdout.isatty():
             without = {"Mode": mode_cell, **without}
         columns = {**without, "ID": id_cell}

@@ -1,4 +1,4 @@
-"""Print the content of a file for `cat`, and protect the terminal from control characters in it."""
+"""Print a file's contents for `cat`, protecting the terminal from control characters."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ STEERING = {chr(code) for code in [*range(32), *range(0x7F, 0xA0)]} - LAYOUT
 
 
 def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> None:
-    """Print a file. `is_checked`: print only plain text, and fail at the first byte that is not.
+    """Print a file. If `is_checked` is set, fail as soon as the content turns out not to be plain text.
 
-    Raises: UsageWrong for a folder, and for content that is not plain text.
+    Raises: UsageWrong for a folder, or for content that isn't plain text.
     """
     if place.is_folder:
         raise UsageWrong(reason=f"{place.path} is a folder; cat only works with files")
@@ -36,13 +36,13 @@ def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> Non
         sys.stdout.buffer.write(piece)
         last = piece[-1:] or last
     sys.stdout.buffer.flush()
-    # At a terminal, the next prompt must start on a new line.
+    # At a terminal, make sure the next prompt starts on a new line.
     if sys.stdout.isatty() and last != b"\n":
         print()
 
 
 def checked(pieces: Iterator[bytes], name: str) -> Iterator[bytes]:
-    """Yield the pieces while they are plain text in UTF-8. Raises: UsageWrong at the first piece that is not."""
+    """Yield each piece after checking that it's plain UTF-8 text. Raises: UsageWrong if it isn't."""
     decoder = codecs.getincrementaldecoder("utf-8")()
     for piece in pieces:
         try:

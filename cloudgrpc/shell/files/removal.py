@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 class Manner:
     is_recursive: bool
     is_permanent: bool
-    # The items are deleted without a question.
+    # Whether to delete without asking for confirmation.
     is_sure: bool
     if_version: int | None
 
@@ -37,9 +37,11 @@ class Removal:
         self._places = places
 
     def remove(self, words: Sequence[str], manner: Manner) -> None:
-        """Move the named files and folders to the trash, or delete them permanently, and say how to restore them.
+        """Move files and folders to the trash and print how to restore them, or delete them permanently.
 
-        `manner` has the flags of `rm`; `is_sure` is --yes. Raises: one error for all failures.
+        `manner` contains the flags of `rm`, where `is_sure` is --yes.
+
+        Raises: a single error covering all failures.
         """
         attempts = Attempts()
         found = attempts.named(self._places, words)
@@ -64,13 +66,13 @@ class Removal:
         attempts.finish("deleted")
 
     def delete(self, word: str, is_permanent: bool) -> None:
-        """Delete one file or folder, named by its path or ID.
+        """Delete a file or folder by path or ID.
 
-        Do not look up an ID first, because an item in the trash has an ID but no path.
+        IDs aren't looked up first, because an item in the trash has an ID but no path.
         """
         place = RemotePlace(word.lower(), word, word) if ID.fullmatch(word) else self._places.find(word)
         is_permanent = changes.delete(self._session, changes.changeable(place), is_permanent=is_permanent)
-        # The user may have typed the ID of a folder. Only the gateway knows whether it is one.
+        # If the user typed an ID, only the gateway knows whether it refers to a folder.
         words = words_of(place) if place.folder else render.printable(place.path)
         if is_permanent:
             print(f"Permanently deleted {words}.")
@@ -79,7 +81,7 @@ class Removal:
             self._hint([place])
 
     def _remove(self, place: RemotePlace, manner: Manner, if_match: str) -> bool:
-        """Delete one file or folder, and return whether it is in the trash."""
+        """Delete a file or folder, and return whether it was moved to the trash."""
         is_permanent = changes.remove(
             self._session,
             place,
@@ -96,13 +98,13 @@ class Removal:
         return not is_permanent
 
     def _hint(self, gone: Sequence[RemotePlace]) -> None:
-        """Print how to restore the deleted items, and until when.
+        """Print how to restore the deleted items and the deadline for doing so.
 
-        This takes another request to the gateway, so do it only for a user at a terminal.
+        This costs an extra request to the gateway, so it's only done at a terminal.
         """
         if not gone or not terminal.can_hint():
             return
-        # Ignore errors: the deletion has succeeded, and only the hint is missing.
+        # The deletion has already succeeded, so ignore errors and skip the hint.
         with suppress(CloudError, IndexError):
             newest = next(history.trash_pages(self._session, size=1))[0]
             name = terminal.shell_quoted(gone[-1].path) if len(gone) == 1 else "NAME"

@@ -1,6 +1,7 @@
 """Restore items from the trash, for `restore`.
 
-An item returns to its former folder. If its name is taken or the folder is gone, the user chooses another target.
+Items are restored to their original folder. If the name is taken or the folder no longer exists, the user chooses a
+different target.
 """
 
 from __future__ import annotations
@@ -25,13 +26,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RestoreOptions:
-    """The folder and the name that a restored item gets."""
+    """The folder and name to restore an item to."""
 
-    # With None, the item returns to its former folder.
+    # The destination folder, or None for the item's original folder.
     folder: RemotePlace | None = None
-    # With "", the item keeps its old name.
+    # The new name, or "" to keep the original name.
     name: str = ""
-    # If the name is taken, a free one is chosen. If the folder is gone, the root folder is used.
+    # Whether to fall back to an unused name if the name is taken, and to the root folder if the folder no longer
+    # exists.
     is_anyway: bool = False
 
 
@@ -41,7 +43,7 @@ class Restoring:
         self._places = places
 
     def restore(self, words: Sequence[str], options: RestoreOptions) -> None:
-        """Restore the named items. Raises: UsageWrong; one error for all failures."""
+        """Restore the given items. Raises: UsageWrong; a single error covering all failures."""
         if options.name and len(words) > 1:
             raise UsageWrong(reason="--as only works with a single item")
         attempts = Attempts()
@@ -51,7 +53,7 @@ class Restoring:
         attempts.finish("restored")
 
     def restore_since(self, word: str) -> None:
-        """Restore everything that was deleted since the moment `word`, such as 2h. Raises: UsageWrong, PathTooLong."""
+        """Restore everything deleted since the given time, such as 2h. Raises: UsageWrong, PathTooLong."""
         since = dates.start(word, self._session.now())
         done = history.restore_since(self._session, since)
         if not done.restored and not done.failed:
@@ -69,9 +71,9 @@ class Restoring:
             )
 
     def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
-        """Restore one item. If that fails, ask the user for another target, until it succeeds or the user gives up.
+        """Restore an item, asking for a different target after each conflict until the user gives up.
 
-        Raises: NameTaken, PlaceGone in a script.
+        Raises: NameTaken or PlaceGone in a script.
         """
         while True:
             try:
@@ -87,9 +89,9 @@ class Restoring:
             options = other
 
     def _other(self, entry: pb.TrashEntry, options: RestoreOptions, error: CloudError) -> RestoreOptions | None:
-        """Ask the user for another name or folder. Return None to leave the item in the trash.
+        """Ask the user for a different name or folder. Return None to leave the item in the trash.
 
-        `error`: why the item could not be restored. It is raised if there is no terminal to ask at.
+        `error` is the reason the item couldn't be restored. It's raised if there's no terminal to prompt at.
         """
         is_taken = isinstance(error, NameTaken)
         if not terminal.can_ask():

@@ -1,4 +1,4 @@
-"""Show what a rewind changes, ask, and carry it out, for `rewind`."""
+"""Preview, confirm and apply a rewind, for `rewind`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Share files and folders with other users, and list what other users share."""
+"""Share files and folders with other users, and list the items they share."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 PERMISSIONS = {"read": "can view", "write": "can edit"}
 
-# Each answer has its help text, and the message that is printed afterwards.
+# The help text and success message for each way of responding to a share.
 ANSWERS = {
     "accept": ("Accept current and future shares from someone.", "Shares from {} will now appear on your devices."),
     "decline": ("Decline pending shares from someone.", "Declined pending shares from {}."),
@@ -43,10 +43,10 @@ class Sharing:
         self._places = places
 
     def share(self, who: str, word: str, permission: str, until: str, *, notify: bool = False) -> None:
-        """Share the file or folder `word` with `who`: one address, a list of them, or "-" for a list on stdin.
+        """Share a file or folder with `who`: an email address, a list of them, or "-" to read a list from stdin.
 
-        `permission`: "read" or "write". `until`: an RFC 3339 time in UTC, or "" for no end. `notify`: the gateway
-        mails the recipients.
+        `permission` is "read" or "write". `until` is an RFC 3339 time in UTC, or "" for no expiry. If `notify` is set,
+        the gateway emails the recipients.
         """
         is_list = LIST.search(who) and ("@" in who or _are_user_names(who, word))
         if who == "-" or (is_list and not who.startswith((SHARED, "/"))):
@@ -66,9 +66,9 @@ class Sharing:
         )
 
     def _share_with_list(self, who: str, word: str, permission: str, until: str, *, notify: bool) -> None:
-        """Share with every address in the text `who`, or on stdin for "-". The gateway parses the list.
+        """Share with every email address in `who`, or on stdin if it's "-". The gateway parses the list.
 
-        Parts without an address raise InvalidField only after the others have got their shares.
+        If some entries contain no email address, InvalidField is raised, but only after sharing with the valid ones.
         """
         place = self._places.find(word)
         text = typed_text.from_file(who, "list") if who == "-" else typed_text.from_argument(who, "list")
@@ -104,14 +104,14 @@ class Sharing:
         render.print_table(["Kept until", "Path"], rows)
 
     def end_mine(self, who: str, word: str) -> None:
-        """Stop sharing one of the user's own files or folders with the user `who`."""
+        """Stop sharing one of the user's own files or folders with `who`."""
         _check_recipient(who, word)
         place = self._places.find(word)
         sharing.unshare(self._session, place, who)
         print(f"Stopped sharing {words_of(place)} with {render.printable(who)}")
 
     def end(self, word: str) -> None:
-        """End a share. `word`: the share's token, or the path of something that another user shares with this user."""
+        """Remove a share, given its token or the path of an item that someone else shares with the user."""
         if not word.startswith(SHARED):
             if "@" in word:
                 raise UsageWrong(reason=f"specify what to stop sharing with {word}, or pass just a token")
@@ -121,7 +121,7 @@ class Sharing:
         try:
             place = self._places.find(word)
         except Missing:
-            # The path may name a share that has ended, of which the user's synced computers still keep a copy.
+            # The item may no longer be shared, but the user's synced computers may still have a copy.
             if (ended := self._ended().get(word.rstrip("/"))) is None:
                 raise
             sharing.remove_ended(self._session, ended)
@@ -158,10 +158,10 @@ class Sharing:
         render.print_json_list(_facts(path, entry) for path, entry in self._with_me())
 
     def open(self, token: str, is_json: bool) -> None:
-        """Print the file or folder that is shared by this token. Raises: ShareUnknown if the user has no such share."""
+        """Print the file or folder for a share token. Raises: ShareUnknown if the user has no such share."""
         opened = sharing.open_share(self._session, _token(token))
-        # Find the path in the list of all shares, because it depends on the names of the others. Two shares with the
-        # same name get different paths.
+        # Look up the path in the full list of shares, because it depends on the other shares: two with the same name
+        # get different paths.
         entries = ((path, entry) for path, entry in self._with_me() if entry.share_token == opened.share_token)
         found = next(entries, None)
         if found is None:
@@ -181,19 +181,19 @@ class Sharing:
         return shared_by_me(self._session, "" if word is None else sharing.sharable(self._places.find(word)).entry_id)
 
     def _with_me(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
-        """Yield everything that others share with the user, with the path that the user types for it."""
+        """Yield `(path, entry)` for each item shared with the user, with the path as they would type it."""
         for owner, shares in sorted(shared_with_me(self._session).items(), key=lambda pair: sort_key(pair[0])):
             for share in sorted(shares.values(), key=lambda share: (not share.entry.is_folder, sort_key(share.name))):
                 yield f"{SHARED}{owner}/{share.name}", share.entry
 
 
 def _are_user_names(who: str, word: str) -> bool:
-    """Return whether `who` may be user names, and not a path that was typed before the address `word`."""
+    """Return whether `who` looks like user names, rather than a path typed before an email address."""
     return "@" not in word and all(map(is_user_name, re.split("[,;]", who)))
 
 
 def _check_recipient(who: str, word: str) -> None:
-    """Check that the user typed the address or user name before the path `word`. The gateway checks the rest.
+    """Check that the recipient was typed before the path. The gateway does the remaining validation.
 
     Raises: InvalidField.
     """
@@ -206,16 +206,13 @@ def _check_recipient(who: str, word: str) -> None:
 
 
 def _naming_address(error: InvalidField, who: str) -> CloudError:
-    """Return the gateway's error about an invalid address.
-
-    It names the typed address instead of the request's field.
-    """
+    """Reword the gateway's invalid email error to quote the typed address instead of the request field."""
     is_about_address = error.facts.get("field") == "share_with_email"
     return InvalidField.told(f"{who} {error.reason}.") if is_about_address and "reason" in error.facts else error
 
 
 def _token(word: str) -> str:
-    """Return `word` if it looks like a share's token. Raises: ShareUnknown."""
+    """Return the argument if it looks like a share token. Raises: ShareUnknown."""
     if not ID.fullmatch(word):
         raise ShareUnknown(what=f"Share {word}")
     return word
@@ -248,19 +245,19 @@ def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
 
 
 def _facts(path: str, entry: pb.SharedFileEntry) -> dict[str, object]:
-    """Return a share by another user as JSON data, for `shared --json` and `shared open --json`.
+    """Return an incoming share as JSON data, for `shared --json` and `shared open --json`.
 
-    path        as the user types it
-    name        as the owner named it
+    path        the path as the user would type it
+    name        the name that the owner gave the item
     kind        "file" or "folder"
-    id          of the file or folder
+    id          ID of the file or folder
     token       identifies the share
-    size        of a file, in bytes; null for a folder
-    owner       an e-mail address
+    size        file size in bytes; null for a folder
+    owner       the owner's email address
     permission  "read" or "write"
     shared_at
-    until       when the share expires; null for never
-    is_waiting  for the user to accept it
+    until       when the share expires; null if it never does
+    is_waiting  whether the user has yet to accept the share
     """
     return {
         "path": path,

@@ -1,4 +1,4 @@
-"""Show how much of the quota each kind of data uses, as one bar with a legend."""
+"""Show quota usage by category, as a bar with a legend."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CELLS = 50
 class BarSegment:
     words: str
     size: int
-    # This segment of the bar is drawn with this character.
+    # The character used to draw this segment.
     sign: str
     style: str
 
@@ -36,7 +36,7 @@ def parts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> list[
 
 
 def bar(shares: Sequence[BarSegment]) -> str:
-    """Draw the bar. Every segment with data gets at least one cell. The largest segment absorbs the rounding errors."""
+    """Draw the bar. Each non-empty segment gets at least one cell, and the largest absorbs rounding errors."""
     total = sum(part.size for part in shares) or 1
     cells = [max(1, round(part.size / total * CELLS)) if part.size > 0 else 0 for part in shares]
     largest = max(range(len(shares)), key=lambda index: (cells[index], index))
@@ -70,10 +70,11 @@ def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
 
 
 def facts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> dict[str, object]:
-    """Return quota and usage as JSON data, in bytes.
+    """Return the quota and usage as JSON data, in bytes.
 
-    used_bytes is the sum of live_bytes (newest versions), version_bytes (older versions), trash_bytes and
-    reserved_bytes (running uploads). by_type has the bytes of every MIME type, including older versions and the trash.
+    used_bytes is the sum of live_bytes (latest versions), version_bytes (previous versions), trash_bytes and
+    reserved_bytes (uploads in progress). by_type gives the bytes used by each MIME type, including previous versions
+    and the trash.
     """
     return {
         "allocated_bytes": info.allocated_bytes,

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-# This many digits of an ID are shown, which is enough to tell the items in a user's trash apart.
+# The number of ID digits to display: enough to tell the items in a user's trash apart.
 SHOWN_ID = 8
 
 SOME_OF_ID = re.compile(r"[0-9a-fA-F]{8,32}")
@@ -40,7 +40,7 @@ class Trash:
         self._places = places
 
     def print(self) -> None:
-        """Print the latest day of deletion first, and the items of a day in natural order."""
+        """Print the trash by deletion date, newest first, with each day's items in natural sort order."""
         days = groupby(self.entries(), lambda entry: datetime.fromisoformat(entry.deleted_at).astimezone().date())
         rows = [_row(entry) for _, day in days for entry in sorted(day, key=lambda entry: path_key(entry.path))]
         if not rows:
@@ -57,9 +57,9 @@ class Trash:
         render.print_json_list(facts(entry) for entry in self.entries())
 
     def empty(self, is_sure: bool) -> None:
-        """Permanently delete the user's own trash, after a question at a terminal unless `is_sure`.
+        """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_sure` is set.
 
-        An entry with an `owner_email` was deleted from another person's shared folder, and stays.
+        Entries with an `owner_email` were deleted from someone else's shared folder, so they stay in the trash.
         """
         empty = partial(history.empty_trash, self._session)
         if is_sure or not terminal.can_ask():
@@ -81,7 +81,7 @@ class Trash:
             print("The trash is empty.")
 
     def remove(self, words: Sequence[str], is_sure: bool) -> None:
-        """Permanently delete items from the trash. Raises: one error for all failures."""
+        """Permanently delete items from the trash. Raises: a single error covering all failures."""
         attempts = Attempts()
         found = self.named(words, attempts)
         paths = {entry.file_id: words_of(entry) for entry in found}
@@ -94,7 +94,7 @@ class Trash:
             with attempts.one():
                 if entry.file_id not in still:
                     raise NotInTrash(name=entry.path)
-                # The item was deleted from another person's shared folder.
+                # The item was deleted from someone else's shared folder.
                 if entry.owner_email:
                     raise OwnerOnly(name=entry.path)
                 changes.delete(self._session, entry.file_id, is_permanent=True, if_match=entry.change_token)
@@ -102,7 +102,7 @@ class Trash:
         attempts.finish("deleted")
 
     def named(self, words: Sequence[str], attempts: Attempts) -> list[pb.TrashEntry]:
-        """Return the items to which the words refer, without duplicates. A word without a match is a failed attempt."""
+        """Resolve names, paths or IDs to unique trash entries. Each one that doesn't match is a failed attempt."""
         entries = list(self.entries())
         found: dict[str, pb.TrashEntry] = {}
         for word in words:
@@ -117,7 +117,7 @@ class Trash:
         return (entry for page in history.trash_pages(self._session) for entry in page)
 
     def _named(self, word: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
-        """Return the item to which `word` refers. If several match, ask the user. Return None if the user chooses none.
+        """Return the matching item. If several match, ask the user to choose, and return None if they don't.
 
         Raises: NotInTrash; SeveralInTrash in a script.
         """
@@ -134,7 +134,7 @@ class Trash:
         return found[choice] if choice is not None and choice < len(newest) else None
 
     def _matching(self, word: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
-        """Find items by their former path, their name, their ID or the first digits of their ID."""
+        """Find items by original path, name, ID or ID prefix."""
         if "/" in word:
             typed = str(self._places.address(word))
             texts = [entry.path for entry in entries]
@@ -142,7 +142,7 @@ class Trash:
             typed = word
             texts = [entry.name for entry in entries]
 
-        # The loose comparison counts only if no item has the exact name.
+        # Only fall back to loose matching if there's no exact match.
         for normalize in (name_key, loose_key):
             wanted = normalize(typed)
             found = [entry for entry, text in zip(entries, texts, strict=True) if normalize(text) == wanted]
@@ -154,7 +154,7 @@ class Trash:
         return [entry for entry in entries if entry.file_id.startswith(word.lower())]
 
     def _missing(self, word: str, entries: Sequence[pb.TrashEntry]) -> CloudError:
-        """Return the error for a word without a match. If a deleted folder may contain that path, name the folder."""
+        """Return the error for an item that wasn't found, mentioning any deleted folder that may contain it."""
         path = f"{name_key(str(self._places.address(word)))}/" if "/" in word else ""
         around = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
         if around is None:
@@ -168,12 +168,12 @@ class Trash:
 def facts(entry: pb.TrashEntry) -> dict[str, object]:
     """Return an item as JSON data, for `trash --json`.
 
-    path name   before the item was deleted
+    path, name  as they were before the item was deleted
     kind        "file" or "folder"
     id
-    size        bytes of a file's newest version; null for a folder
+    size        size of a file's latest version in bytes; null for a folder
     deleted_at
-    ends_at     when the item will be deleted permanently
+    ends_at     when the item will be permanently deleted
     """
     return {
         "path": entry.path,

@@ -1,4 +1,4 @@
-"""Add up the sizes of the files in each folder, for `du`. One search request is enough for any number of folders."""
+"""Add up the file sizes in each folder, for `du`. A single search request covers any number of folders."""
 
 from __future__ import annotations
 
@@ -14,13 +14,16 @@ if TYPE_CHECKING:
 
 @dataclass
 class Sum:
-    # The size is in bytes, and leaves older versions out.
+    # The size in bytes, excluding previous versions.
     size: int = 0
     files: int = 0
 
 
 class Sums:
-    """The total sizes of a folder and of its subfolders, by path. `depth`: levels of subfolders to list; 0 for none."""
+    """The total sizes of a folder and its subfolders, keyed by path.
+
+    `depth` is the number of subfolder levels to list, or 0 for none.
+    """
 
     def __init__(self, top: str, depth: int) -> None:
         self._top = address_of(top)
@@ -28,11 +31,11 @@ class Sums:
         self.by_path = {str(self._top): Sum()}
 
     def add(self, place: RemotePlace) -> None:
-        """Add a file or folder that lies below the top folder."""
+        """Add a file or folder from inside the top folder."""
         address = address_of(place.path)
         folder = address if place.is_folder else address.parent
-        # The start of the path is as the user typed it, and may differ from the stored names in its Unicode form. So
-        # count the names instead of comparing them.
+        # The path starts with what the user typed, which may be in a different Unicode form from the stored names. So
+        # count the path components instead of comparing them.
         below = folder.names[len(self._top.names) :][: self._depth]
         for length in range(len(below) + 1):
             path = str(Address(self._top.names + below[:length], self._top.is_shared))
@@ -42,7 +45,7 @@ class Sums:
                 total.files += 1
 
     def largest_first(self) -> list[tuple[str, Sum]]:
-        """Return the totals, largest first. The top folder comes last, with the total of everything."""
+        """Return the totals, largest first, followed by the grand total for the top folder."""
         top = str(self._top)
         below = [(path, total) for path, total in self.by_path.items() if path != top]
         return [*sorted(below, key=lambda each: (-each[1].size, path_key(each[0]))), (top, self.by_path[top])]

@@ -1,4 +1,4 @@
-"""List the versions of a file, make an old version the newest again, and delete versions permanently."""
+"""List, restore and permanently delete the versions of a file."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Versions:
         render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
 
     def restore(self, word: str, number: int, if_version: int | None, *, is_sure: bool) -> None:
-        """Restore a version. If a link or share would show it for the first time, ask a person at a terminal first."""
+        """Restore a version. At a terminal, ask first if a link or share would expose it for the first time."""
         file = self._file(word)
         path = render.printable(file.path)
         if not is_sure and terminal.can_ask() and self._is_unpublished(file, number):
@@ -54,7 +54,7 @@ class Versions:
             print(f"Restored version {number} of {path} as version {newest}")
 
     def remove(self, word: str, numbers: Sequence[int]) -> None:
-        """Permanently delete versions of a file. Raises: one error for all failures."""
+        """Permanently delete versions of a file. Raises: a single error covering all failures."""
         file = self._file(word)
         attempts = Attempts()
         for number in dict.fromkeys(numbers):
@@ -64,7 +64,7 @@ class Versions:
         attempts.finish("deleted")
 
     def remove_older(self, word: str, is_sure: bool) -> None:
-        """Permanently delete the older versions of a file, or of all files below a folder."""
+        """Permanently delete the previous versions of a file, or of every file under a folder."""
         place = self._places.find(word)
         what = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
         delete = partial(history.delete_older_versions, self._session, place)
@@ -96,13 +96,13 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
     """Return a version as JSON data, for `versions --json`.
 
     version     1, 2, 3 ...
-    size        bytes
-    type        such as "image/png"
-    checksum    "blake3:<hex>" of the content
+    size        in bytes
+    type        e.g. "image/png"
+    checksum    the content's checksum, as "blake3:<hex>"
     made_at
-    made_by     e-mail address of the user who uploaded it; null if that account no longer exists
+    made_by     the uploader's email address; null if the account no longer exists
     is_newest
-    is_extra    kept beyond the version limit while there is free storage
+    is_extra    whether it's being kept beyond the version limit while there's free storage
     """
     return {
         "version": version.version,

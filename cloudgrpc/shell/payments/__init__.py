@@ -1,1 +1,1 @@
-"""What the shell's `pay` command does: show tiers, buy storage, list and cancel payments."""
+"""The logic behind the shell's `pay` command: showing tiers, buying storage, and listing and cancelling payments."""

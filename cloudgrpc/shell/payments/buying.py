@@ -1,4 +1,4 @@
-"""Start the purchase of a storage tier: ask for missing details, show the price, and ask for confirmation."""
+"""Start a storage purchase: prompt for missing details, show the price and ask for confirmation."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInPrompts
 
-# The timeout is long, because the gateway waits for Campay during this call.
+# A long timeout, because the gateway waits for Campay during this request.
 BEGIN_TIMEOUT_S = 60.0
 
 RETRY_PAUSE_S = 1.0
@@ -48,23 +48,23 @@ class NothingBought(Exception):
 
 @dataclass(frozen=True)
 class PurchaseOptions:
-    """The options of `pay buy`. None means that an option was not given."""
+    """The options for `pay buy`. Options that weren't given are None."""
 
     tier_id: str | None
     provider: str | None
     phone: str | None
-    # The tier is bought without a question.
+    # Whether to buy without asking for confirmation.
     is_sure: bool
     quantity: int = 1
-    # This is the name or the number of the place to which a transfer goes.
+    # The payment number to send a transfer to, or its name.
     place: str | None = None
-    # The user buys a voucher for somebody else.
+    # Whether the purchase is a voucher for someone else.
     is_gift: bool = False
 
     def check(self, offer: pb.GetStorageTiersResponse) -> None:
-        """Check that a script gave all options, because it cannot be asked.
+        """Check that all required options were given, since a script can't be prompted for them.
 
-        Raises: UsageWrong, which names all missing ones.
+        Raises: UsageWrong, listing every missing option.
         """
         missing = []
         if self.tier_id is None:
@@ -87,7 +87,7 @@ class Buying:
         self._user = user
 
     def choose(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> pb.StorageTier:
-        """Return the tier to buy. Ask for it if no option names it.
+        """Return the tier to buy, prompting for it if the options don't specify one.
 
         Raises: NotSelling, PaymentsOff, TierUnknown, NothingBought; UsageWrong in a script.
         """
@@ -116,9 +116,9 @@ class Buying:
     def begin(
         self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, options: PurchaseOptions
     ) -> pb.InitiatePaymentResponse:
-        """Ask for missing details and for confirmation, then start the payment.
+        """Prompt for missing details and confirmation, then start the payment.
 
-        Raises: NothingBought, PaymentLeft, PaymentLost, the gateway's errors; UsageWrong in a script.
+        Raises: NothingBought, PaymentLeft, PaymentLost, any gateway error; UsageWrong in a script.
         """
         tier = times(offer, tier, options.quantity)
         if place := self._place(offer, options):
@@ -137,7 +137,7 @@ class Buying:
         return self._initiate(order(self._session, tier, provider, phone, options.quantity, is_gift=options.is_gift))
 
     def _place(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> pb.PaymentPlace | None:
-        """Return the place for a transfer, or None for Campay. Ask if the options leave a choice."""
+        """Return the payment number for a transfer, or None for Campay. Prompt if the options don't decide it."""
         if options.place is not None:
             return place_named(offer.places, options.place)
         has_campay = offer.mode != TRANSFER
@@ -156,11 +156,11 @@ class Buying:
     def _order_transfer(
         self, offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, place: pb.PaymentPlace, options: PurchaseOptions
     ) -> pb.InitiatePaymentResponse:
-        """Order a tier for a transfer. This needs no confirmation, because it charges nothing."""
+        """Place an order to be paid by transfer. Nothing is charged, so no confirmation is needed."""
         self._user.tell(_order_words(offer, tier, options))
         request = order(self._session, tier, TRANSFER, "", options.quantity, is_gift=options.is_gift)
         request.place_id = place.place_id
-        # A transfer costs the whole price, even while Campay charges a test amount.
+        # A transfer always costs the full price, even if Campay is only charging a test amount.
         request.expected_amount_xaf = tier.price_xaf
         return self._initiate(request)
 
@@ -188,16 +188,16 @@ class Buying:
         return list(OPERATORS)[index]
 
     def _ask(self, prompt: str) -> str:
-        """Return what the user typed. Raises: NothingBought if the user only pressed Enter."""
+        """Return the user's input. Raises: NothingBought if it's empty."""
         word = terminal.ask(prompt)
         if not word:
             raise NothingBought
         return word
 
     def _initiate(self, request: pb.InitiatePaymentRequest) -> pb.InitiatePaymentResponse:
-        """Start the payment. If no answer arrives, send the request once more.
+        """Start the payment, retrying once if there's no response.
 
-        The gateway recognises the repeated request by its request_id, and does not start a second payment.
+        The gateway recognises the retry by its request_id and doesn't start a second payment.
         """
         service = self._session.gateway.payments
         try:
@@ -211,13 +211,13 @@ class Buying:
             raise PaymentLost from error
         except KeyboardInterrupt:
             raise PaymentLeft(how="the payment may have already started", which="") from None
-        # This flag would tell the user about an earlier purchase, but only this call was repeated.
+        # This was only a retry of the same request, so don't tell the user about an earlier purchase.
         reply.is_repeat = False
         return reply
 
 
 def _order_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, options: PurchaseOptions) -> str:
-    """Say what the user is about to buy. `tier` has the storage and the price of the whole quantity."""
+    """Describe the order. The storage and price in `tier` are totals for the whole quantity."""
     if not options.is_gift:
         return purchase_words(offer, tier, options.quantity)
     price = format_money(tier.price_xaf, tier.currency)
@@ -228,7 +228,7 @@ def _order_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, option
 
 
 def renewal(offer: pb.GetStorageTiersResponse, given: PurchaseOptions) -> PurchaseOptions:
-    """Return the options that repeat the last purchase with a duration. Raises: UsageWrong if there was none."""
+    """Return options that repeat the last time-limited purchase. Raises: UsageWrong if there isn't one."""
     if not offer.HasField("plan"):
         raise UsageWrong(reason="you don't have a time-limited plan to renew; choose one with: pay buy")
     plan = offer.plan
@@ -245,16 +245,17 @@ def renewal(offer: pb.GetStorageTiersResponse, given: PurchaseOptions) -> Purcha
 
 
 def chosen_tier(offer: pb.GetStorageTiersResponse, typed: str) -> pb.StorageTier:
-    """Return the tier that the user typed, either by its number in the list or by its ID. Raises: TierUnknown."""
+    """Return the tier that the user chose by list number or ID. Raises: TierUnknown."""
     if typed.isascii() and typed.isdigit() and 1 <= int(typed) <= len(offer.tiers):
         return offer.tiers[int(typed) - 1]
     return tier_of(offer, typed)
 
 
 def known_operator(phone: str) -> str:
-    """Return the mobile operator of a phone number, by the default prefixes. Raises: PhoneWrong.
+    """Detect a phone number's mobile network using the default prefixes. Raises: PhoneWrong.
 
-    A gateway may be configured with other prefixes. It then refuses a number whose operator does not match.
+    A gateway may be configured with different prefixes, in which case it rejects the number if the network doesn't
+    match.
     """
     defaults = PaymentSettings()
     prefixes: dict[str, Sequence[str]] = {

@@ -28,20 +28,20 @@ def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
 
 
 def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> pb.StorageTier:
-    """Return a tier with the storage, price and amount of this many of it. Raises: UsageWrong."""
+    """Return a copy of the tier with storage, price and amount scaled by `quantity`. Raises: UsageWrong."""
     if quantity > _max_quantity(tier):
         raise UsageWrong(reason=f"--quantity must be between 1 and {_max_quantity(tier)}")
     total = copy(tier)
     total.storage_bytes = quantity * tier.storage_bytes
     total.price_xaf = quantity * tier.price_xaf
-    # Outside production, the amount that is charged may be capped.
+    # Outside production, the amount charged may be capped.
     caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]
     total.amount_xaf = min([total.price_xaf, *caps])
     return total
 
 
 def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.StorageTier, int] | None:
-    """Return the cheapest tier and quantity that raise the quota by this much, or None if no single payment does."""
+    """Return the cheapest tier and quantity that add `needed_bytes`, or None if one payment isn't enough."""
     choices = []
     for tier in offer.tiers:
         quantity = max(1, -(-(needed_bytes + _replaced_bytes(offer, tier)) // tier.storage_bytes))
@@ -68,13 +68,13 @@ def need_words(offer: pb.GetStorageTiersResponse) -> str:
 
 
 def purchase_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
-    """Say what a purchase gives, and if that is too little. `tier`: as `times` returns it."""
+    """Describe what a purchase adds, and warn if it isn't enough. `tier` is the result of `times`."""
     is_short = offer.needed_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
     return _gain_words(offer, tier, quantity) + (f" That won't be enough. {need_words(offer)}" if is_short else "")
 
 
 def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> int:
-    # A larger plan takes the place of the present one.
+    # A larger plan replaces the current one.
     return offer.plan.storage_bytes if tier.days else 0
 
 
@@ -98,7 +98,7 @@ def _gain_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantit
 
 
 def money_words(offer: pb.GetStorageTiersResponse) -> str:
-    """Describe what this gateway really charges for its tiers, or return "" if the prices are real."""
+    """Describe what the gateway actually charges, or return "" if it charges the listed prices."""
     if not offer.mode:
         return NOTHING_NOW
     test_words = mode_words(offer.mode, max((tier.amount_xaf for tier in offer.tiers), default=0))
@@ -108,7 +108,7 @@ def money_words(offer: pb.GetStorageTiersResponse) -> str:
 
 
 def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
-    """Print the tiers. `is_mine`: `offer` includes the data of a signed-in user."""
+    """Print the tiers. `is_mine` is true if `offer` includes a signed-in user's data."""
     if is_mine:
         print(f"You're using {format_size(offer.used_bytes)} of your {format_size(offer.quota_bytes)} of storage.")
     if words := money_words(offer):
@@ -133,10 +133,10 @@ def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
 def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, object]:
     """Return the tiers as JSON data.
 
-    mode is "production", "demo", "sandbox" or "transfer", or null if nothing can be bought now.
-    amount is what is charged.
-    It and price are whole units of currency, and amount_xaf and price_xaf are their released names.
-    quota_bytes, used_bytes, bought and open_payment_id are null if nobody is signed in.
+    mode is "production", "demo", "sandbox" or "transfer", or null if nothing can be bought right now. amount is what's
+    actually charged. Both amount and price are in whole currency units; amount_xaf and price_xaf are the same values
+    under their previously released names. quota_bytes, used_bytes, bought and open_payment_id are null if no one is
+    signed in.
     """
     return {
         "mode": offer.mode or None,
@@ -164,7 +164,7 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
 
 
 def choice_words(tier: pb.StorageTier) -> str:
-    """Return the line that describes a tier in the list from which the user chooses."""
+    """Format a tier as a line in the selection menu."""
     storage = format_size(tier.storage_bytes)
     price = format_money(tier.price_xaf, tier.currency)
     return f"{tier.tier_id:<15}{storage:>10}{price:>13}   {tier.description}".rstrip()

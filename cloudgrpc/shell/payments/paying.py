@@ -1,4 +1,4 @@
-"""Wait until a started payment has ended, and raise an error if it was not paid."""
+"""Wait for a payment to finish, and raise an error if it wasn't paid."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ POLL_S = 2.0
 WAIT_S = 120
 WAITING = "Waiting for you to confirm (Ctrl-C stops waiting but won't cancel the payment)"
 UNCLEAR = "Checking if you were charged (Ctrl-C stops waiting but won't cancel the payment)"
-# After these errors the payment's status is still unknown, so it is requested again.
+# Errors that leave the payment's status unknown, so polling continues.
 STATUS_UNKNOWN = (Unavailable, TooSlow, TooMany)
 
 
 def wait_for(payments: Payments, started: pb.PaymentRecord, seconds: float) -> pb.CheckPaymentStatusResponse | None:
-    """Wait for at most `seconds` until the payment has ended, and return its newest status.
+    """Wait up to `seconds` for the payment to finish, and return its latest status.
 
-    Return None if no request for the status succeeded. Raises: PaymentLeft for Ctrl-C.
+    Return None if every status request failed. Raises: PaymentLeft on Ctrl-C.
     """
     try:
         with counting_down(UNCLEAR if started.is_unclear else WAITING, seconds):
@@ -58,9 +58,9 @@ def poll(
     clock: Callable[[], float],
     pause: Callable[[float], None],
 ) -> pb.CheckPaymentStatusResponse | None:
-    """Call `check` until the payment has ended, for at most `seconds`, but at least once.
+    """Call `check` until the payment finishes or `seconds` have passed, and always at least once.
 
-    Return the newest status, or None if every call failed.
+    Return the latest status, or None if every call failed.
     """
     ends_at = clock() + seconds
     newest = None
@@ -70,7 +70,7 @@ def poll(
         except STATUS_UNKNOWN:
             pass
         except NotSignedIn:
-            # Do not raise it: the shell would sign in and repeat the command, which would start a second purchase.
+            # Don't re-raise: the shell would sign in again and retry the command, starting a second purchase.
             return newest
         left_s = ends_at - clock()
         if (newest and newest.payment.status not in OPEN) or left_s <= 0:
@@ -79,7 +79,7 @@ def poll(
 
 
 def raise_unless_paid(payment: pb.PaymentRecord) -> None:
-    """Raise the error that fits the status of a payment, unless it is paid.
+    """Raise the error that corresponds to the payment's status, unless it has been paid.
 
     Raises: PaymentRefused, PaymentEnded, PaymentUnclear, PaymentPending.
     """
@@ -92,7 +92,7 @@ def raise_unless_paid(payment: pb.PaymentRecord) -> None:
 
 
 def _pending_error(payment: pb.PaymentRecord) -> PaymentPending:
-    """Return the error for an open payment, which says what must happen next."""
+    """Return the error for a pending payment, with a message that explains the next step."""
     short_id = short(payment)
     if payment.mode == TRANSFER and payment.status == State.PENDING:
         words = f"Payment {short_id} is waiting for you to send the money and submit the transaction ID."

@@ -1,6 +1,6 @@
-"""Run a purchase from the first question to the receipt.
+"""Run a purchase from the first prompt to the receipt.
 
-If a payment is still open, continue it instead of paying again.
+If a payment is still pending, resume it instead of paying again.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ class Purchase:
         self._payments = Payments(session)
 
     def run(self, options: PurchaseOptions, wait_s: float, *, is_json: bool) -> None:
-        """Buy storage, and wait up to `wait_s` seconds for the payment. With 0, only start the payment.
+        """Buy storage and wait up to `wait_s` seconds for the payment. If it's 0, just start the payment.
 
-        Questions and progress go to stderr. The receipt or the JSON document goes to stdout.
+        Prompts and progress go to stderr. The receipt or JSON output goes to stdout.
 
-        Raises: the errors of `Buying` and `raise_unless_paid`.
+        Raises: any error from `Buying` or `raise_unless_paid`.
         """
         try:
             started = self._start(options)
@@ -50,7 +50,7 @@ class Purchase:
             started = self._continue_transfer(started, may_ask=not options.is_sure)
         elif started.status == State.PROCESSING:
             self._user.tell(receipt.UNCLEAR if started.is_unclear else receipt.confirm_words(started))
-        # An operator may take hours, so nobody waits for a transfer.
+        # Don't wait for a transfer, because the admin may take hours to confirm it.
         reply = wait_for(self._payments, started, wait_s) if wait_s and not is_transfer else None
         payment = reply.payment if reply else started
         if is_json:
@@ -63,10 +63,10 @@ class Purchase:
             print(f"Payment {short(payment)} is still pending. To check its status, run: pay status")
 
     def _start(self, options: PurchaseOptions) -> pb.PaymentRecord:
-        """Return the payment to wait for: the user's open payment for the chosen tier, or else a new one.
+        """Return the user's pending payment for the chosen tier, or start a new one.
 
-        A user at a terminal may first cancel the open one, to pay with another number. `is_repeat` means that the
-        gateway has found an existing payment and started no new one.
+        At a terminal, the user can first cancel the pending payment in order to pay from a different number.
+        `is_repeat` means that the gateway found an existing payment and didn't start a new one.
         """
         offer = tiers(self._session.gateway, self._session.token)
         buying = Buying(self._session, self._user)
@@ -79,7 +79,7 @@ class Purchase:
             return known
         if known and _may_replace(known, options):
             known = self._offer_cancel(known)
-        # An open payment is continued only for the same quantity. The gateway refuses another one.
+        # Only resume a pending payment if the quantity matches. The gateway rejects a different quantity.
         if known and (known.quantity or 1) == options.quantity:
             self._tell_repeat(known)
             return known
@@ -89,7 +89,7 @@ class Purchase:
         return reply.payment
 
     def _continue_transfer(self, payment: pb.PaymentRecord, *, may_ask: bool) -> pb.PaymentRecord:
-        """Say what to send for an unclaimed order, and take its transaction ID if the user has it already."""
+        """Show payment instructions for an unclaimed order, and submit the transaction ID if the user has it."""
         if payment.status == State.PENDING:
             places = tiers(self._session.gateway, self._session.token).places
             for line in transfers.instructions(payment, places):
@@ -101,7 +101,7 @@ class Purchase:
         return payment
 
     def _offer_cancel(self, payment: pb.PaymentRecord) -> pb.PaymentRecord | None:
-        """Offer to cancel an open payment. Return None if a new one may start, or else the payment to continue."""
+        """Offer to cancel a pending payment. Return the payment to resume, or None if a new one can start."""
         self._user.tell(f"Payment {short(payment)} for {payment.tier_name} is still pending on {payment.phone_number}.")
         self._user.tell(
             "If you've already confirmed it on that phone, don't cancel it, or you'll pay twice and get the storage "
@@ -112,14 +112,14 @@ class Purchase:
         try:
             self._payments.cancel(payment.payment_id)
         except PaymentEnded:
-            # The payment has ended while the user thought about the question.
+            # The payment finished while the user was deciding.
             ended = self._payments.check(payment.payment_id).payment
             return None if ended.status == State.FAILED else ended
         self._user.tell(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
         return None
 
     def _under_way(self, payment_id: str) -> pb.PaymentRecord | None:
-        """Return the payment if it has not ended. Return None if it has, and for the ID ""."""
+        """Return the payment if it's still pending, or None if it has finished or `payment_id` is ""."""
         payment = self._payments.check(payment_id).payment if payment_id else None
         return payment if payment and payment.status in OPEN else None
 
@@ -160,7 +160,7 @@ def show_gift(voucher: pb.IssueGiftVoucherResponse) -> None:
 
 
 def _may_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:
-    """Return whether to ask about cancelling an open payment. --yes agrees to one charge, never to a second."""
+    """Return whether to offer to cancel a pending payment. --yes authorises one charge, never a second."""
     if options.is_sure or not terminal.can_ask():
         return False
     return options.phone is None or masked(normalised(options.phone)) != payment.phone_number

@@ -1,4 +1,4 @@
-"""Show what the user's quota consists of, until when it lasts, and what to do if the files exceed it."""
+"""Show where the user's quota comes from, when it expires, and what to do if it's exceeded."""
 
 from __future__ import annotations
 
@@ -35,7 +35,10 @@ def show_preview(voucher: pb.PreviewVoucherResponse) -> None:
 
 
 def facts(offer: pb.GetStorageTiersResponse | None) -> dict[str, object]:
-    """Return the sources and the plan as JSON data. Both are null without `offer`. Periods do not add up."""
+    """Return the storage sources and the plan as JSON data. Both are null if `offer` is None.
+
+    Storage from different periods isn't cumulative.
+    """
     if offer is None:
         return {"sources": None, "plan": None}
     plan = {
@@ -61,9 +64,10 @@ def _row(source: pb.StorageSource) -> list[str]:
 
 
 def _notes(offer: pb.GetStorageTiersResponse) -> list[str]:
-    """Return advice about the quota: to renew paid storage that ends or has ended, and how to get enough storage.
+    """Return advice on renewing expiring or expired storage, and on getting enough storage.
 
-    `is_freeing_enough` means that deleting the oldest trash and versions would make a purchase unnecessary.
+    `is_freeing_enough` means that deleting the oldest trash items and previous versions would make a purchase
+    unnecessary.
     """
     notes = []
     plan = offer.plan

@@ -1,4 +1,4 @@
-"""Pay by a transfer to the operator's number: choose the place, say what to send, and report the transaction."""
+"""Pay by transfer to the admin: choose a payment number, show instructions and submit the transaction ID."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def place_named(places: Sequence[pb.PaymentPlace], typed: str) -> pb.PaymentPlace:
-    """Return the place with this name or number. Raises: PlaceUnknown."""
+    """Look up a payment number by its name or number. Raises: PlaceUnknown."""
     wanted = typed.strip().casefold()
     for place in places:
         if wanted in (place.name.casefold(), place.number.casefold()):
@@ -29,7 +29,7 @@ def place_named(places: Sequence[pb.PaymentPlace], typed: str) -> pb.PaymentPlac
 
 
 def instructions(payment: pb.PaymentRecord, places: Sequence[pb.PaymentPlace]) -> list[str]:
-    """Return the lines that tell the buyer of an order what to send, and where."""
+    """Return the lines that tell the customer how much to send and where."""
     ordered = (payment.place_name, payment.place_number)
     place = next((one for one in places if (one.name, one.number) == ordered), None)
     report = f"pay claim TRANSACTION_ID --payment-id {short(payment)}"
@@ -51,7 +51,7 @@ def instructions(payment: pb.PaymentRecord, places: Sequence[pb.PaymentPlace]) -
 
 
 def ask_for_claim(payments: Payments, order: pb.PaymentRecord, tell: Callable[[str], None]) -> pb.PaymentRecord:
-    """Ask for the transaction ID, and claim the order. Return the order as it is if the user only presses Enter."""
+    """Prompt for the transaction ID and claim the order. If the input is empty, return the order unchanged."""
     while text := terminal.ask("Transaction ID (press Enter to finish later): "):
         try:
             return payments.claim(order.payment_id, text)
@@ -61,9 +61,9 @@ def ask_for_claim(payments: Payments, order: pb.PaymentRecord, tell: Callable[[s
 
 
 def order_to_claim(payments: Payments) -> str:
-    """Return the ID of the only unclaimed order, or else of the only transfer that the operator has not settled.
+    """Return the ID of the only unclaimed order or, failing that, the only transfer the admin hasn't settled.
 
-    Raises: UsageWrong if there are several, because a claim replaces the ID that a payment had; PaymentUnknown.
+    Raises: UsageWrong if there are several, because a claim overwrites the payment's transaction ID; PaymentUnknown.
     """
     undecided = [one for one in payments.all() if one.mode == TRANSFER and not one.received_amount]
     orders = [one for one in undecided if one.status == State.PENDING]

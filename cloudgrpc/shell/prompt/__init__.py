@@ -1,1 +1,1 @@
-"""The shell's interactive prompt, with line editing, completion by Tab and a history of typed lines."""
+"""The shell's interactive prompt, with line editing, tab completion and command history."""

@@ -1,7 +1,7 @@
-"""Find the completions for Tab at the prompt: commands, options, their values, and local and remote paths.
+"""Tab completion for commands, options, option values, and local and remote paths.
 
-A completion only adds to the typed text, and never changes it. For a path in the drive, the completer requests at most
-one page of a folder. If the gateway fails, there are no completions.
+A completion only appends to the typed text and never changes it. Completing a path in the drive requests at most one
+page of a folder. If the gateway request fails, no completions are offered.
 """
 
 from __future__ import annotations
@@ -36,34 +36,34 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.terminal.parser import Command
 
-# This prefix marks an argument of `sync` as a path in the drive.
+# The prefix that marks a `sync` argument as a path in the drive.
 DRIVE = "drive:"
 
-# A menu shows at most this many completions.
+# The maximum number of completions in a menu.
 SHOWN = 500
 
-# Only this many of the newest payments are offered.
+# The number of recent payments to offer.
 PAYMENTS = 20
 
-# `shared:` is offered only after this many typed letters, because many names begin with its first one.
+# The number of characters to type before `shared:` is offered, since many names start with "s".
 MIN_SHARED_LETTERS = 2
 
-# These characters separate words. Like shlex, the prompt treats other Unicode spaces as letters.
+# Word separators. Like shlex, the prompt treats other Unicode spaces as ordinary characters.
 SPACES = " \t\r\n"
 
 QUOTES = "'\""
 
-# These characters need a backslash in an unquoted word.
+# Characters that need a backslash in an unquoted word.
 ESCAPED = SPACES + QUOTES + "\\&;|<>"
 
 
 @dataclass(frozen=True)
 class Typed:
-    # These are the complete words before the unfinished one.
+    # The complete words before the unfinished one.
     words: tuple[str, ...]
-    # This is the unfinished word at the cursor, without its quotes.
+    # The unfinished word at the cursor, without quotes.
     word: str
-    # This is the quote that is still open, or "".
+    # The unclosed quote character, or "".
     quote: str
 
 
@@ -98,8 +98,8 @@ def typed(line: str) -> Typed:
 
 
 def continued(rest: str, quote: str) -> str:
-    """Escape `rest`, which completes the unfinished word. `quote`: the quote that is still open, or ""."""
-    # Without an escape character, only quotes can protect a letter.
+    """Escape `rest`, the text that completes the current word. `quote` is the unclosed quote, or ""."""
+    # Without an escape character, special characters can only be protected by quoting.
     if not ESCAPE:
         if quote:
             return rest.replace(quote, f"{quote}{_quoted(quote)}{quote}")
@@ -116,12 +116,12 @@ def _quoted(text: str) -> str:
 
 @dataclass(frozen=True)
 class Candidate:
-    # The completion adds this text to the typed word.
+    # The text to append to the typed word.
     rest: str
-    # The menu shows this text.
+    # The text shown in the menu.
     name: str
     meaning: str = ""
-    # A space follows a whole word. A folder is not whole, because its path can continue.
+    # Whether the word is complete and should be followed by a space. False for folders, since the path can continue.
     is_whole: bool = True
 
 
@@ -130,14 +130,14 @@ TOO_MANY = Candidate("", "...", f"more than {SHOWN} matches; type another letter
 
 class Completer:
     def __init__(self, commands: Mapping[str, Command], places: Callable[[], Places]) -> None:
-        """`places` returns the user's drive at each call. It may raise any CloudError."""
+        """`places` is a callable that returns the user's drive. It may raise any CloudError."""
         self._commands = commands
         self._places = places
 
     def complete(self, line: str) -> list[Candidate]:
         """Return the completions for the last word of `line`, the text up to the cursor.
 
-        What they add to the word is quoted as the line needs it.
+        The text they append is quoted or escaped as needed.
         """
         line_so_far = typed(line)
         try:
@@ -151,10 +151,10 @@ class Completer:
         ]
 
     def _candidates(self, words: tuple[str, ...], word: str) -> Iterable[Candidate]:
-        """Return the completions for the unfinished `word`, after the complete `words` of the line.
+        """Return the completions for the unfinished `word`, given the complete `words` before it.
 
-        The first word is a command. For later ones, `expected` tells from the command's parser whether an option or
-        an argument's value comes next.
+        The first word is the command. For later words, `expected` uses the command's parser to work out whether an
+        option or a value comes next.
         """
         if not words:
             return self._command_names(word)
@@ -178,12 +178,12 @@ class Completer:
     def _values(self, argument: argparse.Action, word: str, taken: int = 0) -> Iterator[Candidate]:
         """Return the possible values of an argument.
 
-        `taken`: how many words the line already gives for this argument.
+        `taken` is the number of words already typed for this argument.
         """
-        # A parser marks an argument with the kind of value that Tab offers, or with a tuple of fixed words.
+        # Parsers tag each argument with the kind of value to complete, or with a tuple of fixed choices.
         mark = mark_of(argument)
         if isinstance(argument, argparse._SubParsersAction):  # noqa: SLF001
-            # argparse keeps the descriptions of subcommands only in this private attribute.
+            # argparse only keeps subcommand descriptions in this private attribute.
             actions = argument._choices_actions  # noqa: SLF001
             yield from _with_prefix(((each.dest, each.help or "") for each in actions), word)
         elif mark is None:
@@ -194,10 +194,11 @@ class Completer:
             yield from self._marked(mark, word, taken)
 
     def _marked(self, mark: Completes, word: str, taken: int) -> Iterable[Candidate]:
-        """Return the completions for an argument that takes the kind of value `mark`, such as a path or a tier.
+        """Return the completions for the kind of value given by `mark`, such as a path or a tier.
 
-        `taken` counts the words that the argument has already. The first word of `upload` or `download` is a source,
-        but a later one may be the target, so both sides are offered. SIDE is a folder of `sync`.
+        `taken` is the number of words already typed for the argument. The first argument to `upload` or `download` is a
+        source, but a later one may be the target, so both local and remote paths are offered. SIDE is the source or
+        target folder of `sync`.
         """
         sources: dict[Completes, Callable[[str], Iterable[Candidate]]] = {
             Completes.REMOTE: self._remote,
@@ -216,13 +217,13 @@ class Completer:
 
     def _local_and_remote(self, word: str) -> Iterator[Candidate]:
         for side, found in (("on this computer", _local), ("in your drive", self._remote)):
-            # If the gateway fails, still offer the paths on this computer, and the other way round.
+            # If the gateway fails, still offer local paths, and vice versa.
             with suppress(CloudError, OSError):
                 for each in found(word):
                     yield replace(each, meaning=each.meaning or side)
 
     def _side(self, word: str) -> Iterator[Candidate]:
-        """Offer folders for an argument of `sync`: in the drive after `drive:` or `shared:`, and otherwise local."""
+        """Complete a folder for `sync`: remote after `drive:` or `shared:`, and local otherwise."""
         if word.startswith(DRIVE):
             yield from self._remote(word.removeprefix(DRIVE), is_folder_wanted=True)
         elif word.startswith(SHARED):
@@ -232,7 +233,7 @@ class Completer:
             yield from _local(word, is_folder_wanted=True)
 
     def _trash(self, word: str) -> Iterator[Candidate]:
-        """Offer only the newest items in the trash, because users rarely restore old ones."""
+        """Complete trash items. Only the newest are offered, because users rarely restore old ones."""
         session = self._places().session
         start = name_key(word)
         for entry in next(trash_pages(session, SHOWN)):
@@ -251,17 +252,17 @@ class Completer:
         return _with_prefix(((tier_id, render.printable(words)) for tier_id, words in described.items()), word)
 
     def _payments(self, word: str) -> Iterable[Candidate]:
-        """Offer the IDs of the newest payments."""
+        """Complete the IDs of recent payments."""
         payments = next(Payments(self._places().session).pages(PAYMENTS))
         return _with_prefix(
             ((each.payment_id, render.printable(f"{each.tier_name}, {each.status}")) for each in payments), word
         )
 
     def _remote(self, word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
-        """Offer the paths in the drive that begin with `word`, at most SHOWN of them.
+        """Complete paths in the drive that start with `word`, up to `SHOWN` of them.
 
-        A candidate holds only the text to append. `is_whole=False` means that the path can continue, so no space
-        follows it.
+        Each candidate contains only the text to append. `is_whole=False` means that the path can continue, so no space
+        is added.
         """
         head, slash, start = word.rpartition("/")
         if word.startswith(SHARED) and not slash:
@@ -276,7 +277,7 @@ class Completer:
         found = sorted(islice(_beginning_with(places, folder, start), SHOWN + 1), key=natural_key)
         for number, place in enumerate(found):
             if is_folder_wanted and not place.is_folder:
-                # Folders come before files, so no more folders follow.
+                # Folders are sorted before files, so there are no more folders.
                 return
             if number == SHOWN:
                 yield TOO_MANY
@@ -285,19 +286,19 @@ class Completer:
 
 
 def _beginning_with(places: Places, folder: RemotePlace, start: str) -> Iterator[RemotePlace]:
-    """Yield the entries whose names begin with `start`, or else those that look as if they did."""
+    """Yield the entries whose names start with the prefix, falling back to look-alike matches."""
     exact = places.children(folder, start, page=SHOWN + 1)
     if first := next(exact, None):
         yield first
         yield from exact
     elif sure_start(start) != start:
-        # Only one page is requested, because the user waits.
+        # Only request one page, because the user is waiting.
         similar = islice(places.children(folder, sure_start(start)), PAGE)
         yield from (place for place in similar if loose_key(place.name).startswith(loose_key(start)))
 
 
 def _place_candidate(place: RemotePlace, start: str) -> Candidate:
-    # Compare the names in the drive's Unicode form. In this form, the typed part may have another length.
+    # Compare names in the drive's Unicode form, which may change the length of the typed prefix.
     key = name_key if name_key(place.name).startswith(name_key(start)) else loose_key
     rest = key(place.name)[len(key(start)) :]
     mark = "/" if place.is_folder else ""
@@ -305,7 +306,7 @@ def _place_candidate(place: RemotePlace, start: str) -> Candidate:
 
 
 def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
-    """Offer paths on this computer. Raises: OSError."""
+    """Complete local paths. Raises: OSError."""
     start = os.path.basename(word)  # noqa: PTH119 - Path would drop a final slash
     if word == "~":
         yield Candidate("/", "~/", is_whole=False)
@@ -331,12 +332,12 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
 
 
 def _can_be_typed(name: str) -> bool:
-    """Return whether the user can type this name: it must be UTF-8, without line breaks or control characters."""
+    """Return whether a name can be typed: it must be UTF-8, with no line breaks or control characters."""
     return is_one_line(name)
 
 
 def _options(options: Iterable[argparse.Action], word: str) -> Iterator[Candidate]:
-    # --help comes last, because users know it anyway.
+    # List --help last, since users already know about it.
     for option in sorted(options, key=lambda option: option.dest == "help"):
         name = next((name for name in reversed(option.option_strings) if name.startswith(word)), None)
         if name:

@@ -1,4 +1,4 @@
-"""Find what the user can type next in a command: an option, an option's value, or the next argument. No I/O."""
+"""Work out what can come next in a command: an option, an option's value or the next argument. Does no I/O."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ MAX_WORDS = {None: 1, argparse.OPTIONAL: 1, argparse.ZERO_OR_MORE: MANY, argpars
 class Expected:
     # The next positional argument, or the option whose value comes next; None if neither can follow.
     argument: argparse.Action | None
-    # These options can still follow.
+    # The options that can still be given.
     options: tuple[argparse.Action, ...] = ()
-    # The unfinished word starts with "-".
+    # Whether the unfinished word starts with "-".
     is_option_begun: bool = False
-    # The line already gives this many words for `argument`.
+    # The number of words already typed for `argument`.
     taken: int = 0
 
 
@@ -31,11 +31,11 @@ class _State:
     arguments: deque[argparse.Action]
     options: dict[str, argparse.Action]
     used: list[argparse.Action] = field(default_factory=list)
-    # The value of this option comes next.
+    # The option whose value comes next.
     awaiting: argparse.Action | None = None
-    # The line already gives this many words for the first of `arguments`.
+    # The number of words already typed for `arguments[0]`.
     taken: int = 0
-    # That argument accepts this many more words.
+    # The number of additional words that `arguments[0]` accepts.
     remaining: int = 0
     are_options_over: bool = False
 
@@ -43,7 +43,7 @@ class _State:
 def expected(parser: argparse.ArgumentParser, words: Sequence[str], word: str) -> Expected:
     """Return what the user can type next.
 
-    `words`: the complete words after the command's name. `word`: the unfinished word at the cursor.
+    `words` are the complete words after the command name, and `word` is the unfinished word at the cursor.
     """
     state = _start(parser)
     for index, each in enumerate(words):
@@ -60,7 +60,7 @@ def expected(parser: argparse.ArgumentParser, words: Sequence[str], word: str) -
 
 
 def _start(parser: argparse.ArgumentParser) -> _State:
-    """Return the state before the first word, in which all of the parser's documented arguments can still follow."""
+    """Return the initial state, in which all of the parser's documented arguments are still available."""
     state = _State(arguments=deque(), options={})
     # argparse has no public list of a parser's arguments.
     for action in parser._actions:  # noqa: SLF001
@@ -94,7 +94,7 @@ def _take_option(state: _State, word: str) -> None:
     option = state.options.get(name)
     if option is None:
         return
-    # Do not offer a used option again, unless it collects values or counts.
+    # Don't offer an option again once it's been used, unless it's repeatable (append or count).
     if not isinstance(option, argparse._AppendAction | argparse._CountAction):  # noqa: SLF001
         state.used.append(option)
     if option.nargs != 0 and not equals:
@@ -102,9 +102,9 @@ def _take_option(state: _State, word: str) -> None:
 
 
 def _take_argument(state: _State, word: str) -> argparse.ArgumentParser | None:
-    """Count a word towards the current positional argument, and go on to the next argument once that is full.
+    """Assign a word to the current positional argument, moving on to the next argument once it's full.
 
-    If the word names a subcommand, return its parser, which takes over the rest of the line.
+    If the word is a subcommand, return its parser, which handles the rest of the line.
     """
     argument = state.arguments[0]
     if isinstance(argument, argparse._SubParsersAction):  # noqa: SLF001

@@ -1,9 +1,9 @@
-"""Store the lines that the user typed at the prompt, for later runs of the shell.
+"""Save the prompt's command history between runs of the shell.
 
 The file is <config folder>/cloudgrpc/shell_history, with mode 0600 and the newest line last.
 
-The prompt stores a line only if its command exists, and no command takes a secret as an argument. So a sign-in code or
-token that was pasted by mistake is not stored. Lines that start with a space are not stored either.
+The prompt only saves a line if it starts with a valid command, and no command takes a secret as an argument, so a
+sign-in code or token pasted by mistake isn't saved. Lines that start with a space aren't saved either.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ KEPT = 1000
 
 
 class PastLines:
-    """The stored lines. File errors are ignored, because the shell works without a history."""
+    """The saved command history. File errors are ignored, because the shell works without it."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._file = folder / "shell_history"
 
     def read(self) -> list[str]:
-        """Return the newest `KEPT` lines, oldest first. Shorten the file if it has more than twice as many."""
+        """Return the last `KEPT` lines, oldest first. Trim the file if it has more than twice that many."""
         try:
             lines = self._file.read_text(encoding="utf-8", errors="replace").splitlines()
         except OSError:
@@ -44,7 +44,7 @@ class PastLines:
             return
         with suppress(OSError):
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            # Append in one write, so that several shells can store lines at the same time.
+            # Append with a single write so that several shells can save lines concurrently.
             file = os.open(self._file, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
             try:
                 os.write(file, f"{line}\n".encode())

@@ -25,14 +25,14 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Up to this many completions are listed one per line, with their descriptions.
+# The maximum number of completions to list in a single column with descriptions.
 ONE_COLUMN = 7
 
 
 class Words(cmd2.Statement):
-    """A typed line, split into words like in a POSIX shell.
+    """An input line, split into words using POSIX shell rules.
 
-    cmd2's own parser would break words that contain a quote, `>`, `|` or `;`.
+    cmd2's own parser would break up words that contain a quote, `>`, `|` or `;`.
     """
 
     @property
@@ -54,9 +54,9 @@ class WordParser(StatementParser):
 
 
 class Group(cmd2.CommandSet["Prompt"]):
-    """A group of the shell's commands, in the form that cmd2 needs.
+    """A group of shell commands, adapted for cmd2.
 
-    cmd2 accepts only one instance of each type, so `_replace_commands` creates a subclass for every group.
+    cmd2 only accepts one instance of each type, so `_replace_commands` creates a subclass for every group.
     """
 
     def __init__(self, commands: Sequence[Command], run: Callable[[cmd2.Statement], bool | None]) -> None:
@@ -66,8 +66,8 @@ class Group(cmd2.CommandSet["Prompt"]):
 
 
 class Prompt(cmd2.Cmd):
-    # Remove these methods of cmd2, because the shell has commands with the same names. `_replace_commands` disables
-    # cmd2's other commands.
+    # Remove these cmd2 methods because the shell has its own commands with the same names. `_replace_commands` disables
+    # the rest of cmd2's commands.
     for _name in ("do_help", "do_history", "do_quit"):
         delattr(cmd2.Cmd, _name)
 
@@ -81,7 +81,7 @@ class Prompt(cmd2.Cmd):
         )
         self._shell = shell
         self._past = past
-        # `once` drops the duplicate of a signal that the loader of a packaged executable forwards.
+        # In a packaged executable, the loader forwards signals, so they can arrive twice. `once` drops the duplicate.
         self.sigint_handler = once(self.sigint_handler)  # type: ignore[method-assign]
         self.termination_signal_handler = once(self.termination_signal_handler)  # type: ignore[method-assign]
         self._completer = Completer(shell.commands, lambda: shell.places(is_patient=False))
@@ -100,20 +100,20 @@ class Prompt(cmd2.Cmd):
         return is_over
 
     def do__eof(self, _: cmd2.Statement | str) -> bool:
-        """Leave the shell. cmd2 calls this method for Ctrl-D."""
+        """Exit the shell. cmd2 calls this method on Ctrl-D."""
         print()
         return True
 
     def complete(self, text: str, line: str, begidx: int, endidx: int, custom_settings: Any = None) -> cmd2.Completions:
-        """Return the completions of `text`, which is line[begidx:endidx].
+        """Return the completions for `text`, which is line[begidx:endidx].
 
-        This replaces cmd2's method, which splits the line differently.
+        This overrides cmd2's method, which splits the line differently.
         """
         del begidx, custom_settings
         try:
             found = self._completer.complete(line[:endidx])
         except Exception:
-            # Ignore errors: a bug in the completion must not delete the line that the user is typing.
+            # A bug in tab completion must not discard the line that the user is typing.
             log.debug("tab completion failed unexpectedly", exc_info=True)
             found = []
         # Take the type from the session instead of importing it: prompt_toolkit is a dependency of cmd2, not of
@@ -124,7 +124,7 @@ class Prompt(cmd2.Cmd):
         return cmd2.Completions(items, is_sorted=True, allow_finalization=False)
 
     def _replace_commands(self) -> None:
-        """Disable cmd2's own commands, which are for programmers, and add the shell's commands."""
+        """Replace cmd2's built-in commands, which are meant for programmers, with the shell's commands."""
         for name in self.get_all_commands():
             if name != "_eof":
                 setattr(self, f"do_{name}", None)

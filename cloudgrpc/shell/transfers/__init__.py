@@ -1,1 +1,1 @@
-"""What the shell's commands for uploads, downloads and syncs do and print."""
+"""The logic and output of the shell's upload, download and sync commands."""

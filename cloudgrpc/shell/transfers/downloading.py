@@ -54,7 +54,7 @@ STDOUT = "-"
 
 class DownloadOptions(Struct, frozen=True):
     is_recursive: bool = False
-    # The number 0 stands for the newest version.
+    # The version to download, or 0 for the latest.
     version: int = 0
     range: Range | None = None
     existing: Existing | None = None
@@ -69,11 +69,12 @@ class Downloading:
         self._transfers = common.transfers(session)
 
     def download(self, words: Sequence[str], output: str | None) -> None:
-        """Download files and folders. After a failure, continue with the other files.
+        """Download files and folders. If a file fails, continue with the rest.
 
-        `output`: a local file or folder, or "-" for stdout. If it is None, the last of several words is the output.
+        `output` is a local file or folder, or "-" for stdout. If it's None and there are several arguments, the last
+        one is the output.
 
-        Raises: one error for all failures, which has the type of the first.
+        Raises: a single error covering all failures, with the same type as the first.
         """
         sources, output_path = self._split(words, output)
         found = self._places.expand(sources)
@@ -83,8 +84,8 @@ class Downloading:
         if len(found) > 1 or found[0].is_folder:
             if output_path == STDOUT:
                 raise UsageWrong(reason="only one file can be written to stdout")
-            # After an interruption, `resumable` tells the user what is kept and that `command` continues the
-            # download.
+            # If the download is interrupted, `resumable` tells the user what was saved and that `command` will resume
+            # it.
             with resumable(self._transfers, command, goes_on=True):
                 self._download_many(found, target)
             return
@@ -107,10 +108,10 @@ class Downloading:
         return (words[:-1], words[-1]) if len(words) > 1 and not self._is_source(words) else (words, ".")
 
     def _is_source(self, words: Sequence[str]) -> bool:
-        """Return whether the last word is one more file to download, rather than the output.
+        """Return whether the last argument is another file to download, rather than the output.
 
-        That is possible only if it names a file both here and in the drive, and the user is then asked. In a script
-        it is the output.
+        This is only possible if the file exists both locally and in the drive, in which case the user is asked. In a
+        script, the last argument is always the output.
         """
         word = words[-1]
         if word in {STDOUT, *words[:-1]} or not can_ask() or not Path(word).is_file():
@@ -127,7 +128,7 @@ class Downloading:
         return choice == 0
 
     def _check(self, found: Sequence[RemotePlace]) -> None:
-        """Check that the command's options can be used with the found files and folders. Raises: UsageWrong."""
+        """Check that the options are valid for these files and folders. Raises: UsageWrong."""
         for place in found:
             if place.is_shared_list:
                 raise UsageWrong(reason=f"{place.path} is a list of items shared with you; specify an item inside it")
@@ -137,18 +138,18 @@ class Downloading:
             raise UsageWrong(reason="--range and --version only work with a single file")
 
     def _download_one(self, place: RemotePlace, target: Path) -> None:
-        """Download one file or symbolic link, unless this computer has its content already.
+        """Download a single file or symbolic link, unless the local copy is already identical.
 
-        An equal file only gets the drive's time and mode. For a different one, `Overwriting` decides by the flags or
-        a question whether to replace it, skip it or use another name.
+        An identical file only has its timestamp and mode updated. If the local file differs, `Overwriting` uses the
+        flags or a prompt to decide whether to replace it, skip it or use a different name.
         """
         version = self._options.version
         is_known = place.file and place.file.checksum and not version
         file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
         attributes = drive_attributes(file)
         is_foreign = attributes.is_foreign or place.permission != "own"
-        # A single link is refused if another person made it or it leads out of its folder, because it could point to
-        # a private file that a later upload would send.
+        # Reject a standalone symlink if someone else created it or it points outside its folder. It could point to a
+        # private file that a later upload would send.
         if attributes.link_target and (is_foreign or not HAS_LINKS or not is_kept_link(attributes.link_target, 0)):
             reason = (
                 f"{place.path} is a symlink to {attributes.link_target}; download the target instead, or a folder that "
@@ -172,7 +173,7 @@ class Downloading:
 
     @property
     def _is_keeping(self) -> bool:
-        """Whether local files must stay as they are, also in time and mode."""
+        """Whether local files must be left untouched, including their timestamps and modes."""
         return self._options.existing in {Existing.SKIP, Existing.KEEP_BOTH}
 
     def _receive(self, place: RemotePlace, path: Path, size: int) -> None:
@@ -185,9 +186,9 @@ class Downloading:
         print(f"Downloaded {render.printable(str(done.path))} ({took})")
 
     def _download_range(self, place: RemotePlace, target: Path) -> None:
-        """Download the bytes of --range into a file, which in a target folder is named NAME.FIRST-LAST.
+        """Download the --range bytes to a file. If the target is a folder, the file is named NAME.FIRST-LAST.
 
-        `aside` writes a temporary file that gets the name only after a success.
+        `aside` writes to a temporary file and only renames it on success.
         """
         reader = self._transfers.reader(place.entry_id, self._options.version)
         info = reader.info()
@@ -216,9 +217,10 @@ class Downloading:
     def _download_many(self, found: Sequence[RemotePlace], target: Path) -> None:
         """Download several files or whole folders into the local folder `target`, and print a summary.
 
-        Files that are here already only get their times and modes, unless --skip-existing or --keep-both is given
-        (`_is_keeping`). `_decide` settles all overwriting before the first transfer. Raises: one error for all
-        failures.
+        Identical local files only have their timestamps and modes updated, unless --skip-existing or --keep-both is
+        given (`_is_keeping`). `_decide` resolves all conflicts before the first transfer.
+
+        Raises: a single error covering all failures.
         """
         _make(target)
         tree = tree_into(self._places, found, target, self._excludes)
@@ -239,7 +241,7 @@ class Downloading:
         raise_failures(outcome.failures, words, going_on_words(self._transfers))
 
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
-        """Return the files that this computer already has with the same content, and the other files."""
+        """Split the files into those that already exist locally with the same content, and the rest."""
         behind_links = tree.behind_links()
         to_compare = []
         for entry in tree.files:
@@ -253,25 +255,25 @@ class Downloading:
                     equal_by_path[entry.path] = entry
                 meter.file_done()
 
-        # This shortcut saves hashing every path of a large tree that is downloaded for the first time.
+        # This shortcut avoids hashing every path when a large tree is downloaded for the first time.
         if not equal_by_path:
             return [], list(tree.files)
         others = [entry for entry in tree.files if entry.path not in equal_by_path]
         return list(equal_by_path.values()), others
 
     def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
-        """Return which of the files to download, and where. All questions come before the first change."""
+        """Return the files to download with their destinations. All prompts come before any change is made."""
         overwriting = Overwriting(self._options.existing, (entry.path for entry in (*tree.folders, *tree.files)))
         blocked = tree.behind_links()
         wanted = []
         for entry in files:
             if blocked and entry.path.parent in blocked:
-                # The download will refuse this file's folder, and count the file as missing.
+                # The download will reject this file's folder and count the file as missing.
                 wanted.append(entry)
             elif fault := tree.link_fault(entry):
                 tell(f"{entry.place.path} {fault}")
             elif entry.is_different:
-                # The file lies in a new folder, so it can overwrite nothing.
+                # The file is in a new folder, so it can't overwrite anything.
                 wanted.append(entry)
             elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
                 wanted.append(replace(entry, path=path, is_different=path == entry.path))

@@ -1,4 +1,4 @@
-"""Tell the user how much of an interrupted transfer is kept, and how to resume it."""
+"""Tell the user how much of an interrupted transfer was saved, and how to resume it."""
 
 from __future__ import annotations
 
@@ -22,16 +22,14 @@ SAME = "the same command"
 
 @contextmanager
 def resumable(transfers: Transfers, command: str, how: str = SAME, *, goes_on: bool = False) -> Iterator[None]:
-    """If the transfers in the block are interrupted or fail, tell the user what is kept and how to resume.
+    """Tell the user what was saved and how to resume if the block's transfers fail or are interrupted.
 
-    `command`: the command line that resumes them, to show after Ctrl-C.
+    `command` is the command line that resumes the transfers, shown after Ctrl-C. `how` is a short description of that
+    command for error messages. If `goes_on` is set, `command` is shown even if no file was partly transferred, because
+    running it again skips finished files.
 
-    `how`: a short name for that command, to use in the message of a failure.
-
-    `goes_on`: show `command` even if no file was interrupted in the middle, because it skips finished files.
-
-    Raises: TransferStopped for Ctrl-C, or KeyboardInterrupt if nothing can be resumed. Other failures are raised again,
-    with what is kept added to their message.
+    Raises: TransferStopped on Ctrl-C, or KeyboardInterrupt if there's nothing to resume. Other errors are re-raised
+    with a note about what was saved added to the message.
     """
     try:
         yield
@@ -48,7 +46,7 @@ def resumable(transfers: Transfers, command: str, how: str = SAME, *, goes_on: b
 
 
 def going_on_words(transfers: Transfers, how: str = SAME) -> str:
-    """Describe what is kept of interrupted transfers and how to resume them. Return "" if nothing is kept."""
+    """Describe what was saved from interrupted transfers and how to resume them, or return "" if nothing was."""
     kept = _kept_words(transfers)
     return f"{kept}, and you can resume the transfer with {how}" if kept else ""
 

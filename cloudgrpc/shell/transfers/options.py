@@ -1,4 +1,4 @@
-"""The options that upload, download and sync have in common."""
+"""Options shared by upload, download and sync."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ class CommonOptions(Struct, frozen=True):
         return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=tell_grown, flush=self.flush)
 
     def excludes(self) -> Excludes:
-        """Read all patterns. Raises: LocalFile, UsageWrong."""
+        """Load the exclude patterns. Raises: LocalFile, UsageWrong."""
         return Excludes([*(line for file in self.pattern_files for line in read_patterns(Path(file))), *self.patterns])
 
     def words(self) -> list[str]:
-        """Return the options as a user types them."""
+        """Return the options as command-line arguments."""
         return [
             *([f"--limit-rate={self.limit_bytes_s}"] if self.limit_bytes_s else []),
             *(f"--exclude={pattern}" for pattern in self.patterns),

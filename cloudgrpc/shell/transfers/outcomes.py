@@ -1,4 +1,4 @@
-"""Describe the result of a transfer in words: the number of files, the speed, and the failures."""
+"""Format the result of a transfer: the number of files, the speed and any failures."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def tell(text: str) -> None:
-    """Print a remark on stderr."""
+    """Print a message to stderr."""
     print(render.printable(text), file=sys.stderr)
 
 
@@ -26,9 +26,10 @@ def tell_grown(path: Path, size: int) -> None:
 
 
 def travel_words(size: int, kept_bytes: int, where: str, seconds: float) -> str:
-    """Describe one transferred file: its size, the speed, and how much was already there before.
+    """Describe a transferred file: its size, the speed, and how much of it was already at the destination.
 
-    `where`: "here" for a download, "there" for an upload. `kept_bytes`: the part that was not transferred again.
+    `where` is "here" for a download and "there" for an upload. `kept_bytes` is the amount that didn't need to be
+    transferred again.
     """
     travelled = render.speed_text(size - kept_bytes, seconds)
     if not kept_bytes:
@@ -48,7 +49,7 @@ def many_words(outcome: Outcome, seconds: float) -> str:
 
 
 def there_words(count: int, where: str) -> str:
-    """Describe how many files were skipped because the target already had them. Return "" for none."""
+    """Describe how many files were skipped because the target already had them, or return "" if none were."""
     if not count:
         return ""
     return f"; {render.count(count, 'file')} {'was' if count == 1 else 'were'} already {where}"
@@ -63,11 +64,11 @@ def missing_words(count: int) -> str:
 
 
 def raise_failures(failures: Sequence[CloudError], words: str, going_on: str = "") -> None:
-    """Print every failure, then raise one error for all of them.
+    """Print each failure, then raise a single error for all of them.
 
-    `words`: the message of that error. `going_on`: how to resume the transfer, or "".
+    `words` is the error message. `going_on` explains how to resume the transfer, or is "".
 
-    Raises: an error of the first failure's type, which sets the exit code and the hint.
+    Raises: an error of the same type as the first failure, which determines the exit code and the hint.
     """
     if not failures:
         return

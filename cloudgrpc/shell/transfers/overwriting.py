@@ -1,4 +1,4 @@
-"""Decide what a download does where this computer has a file with the same name and another content."""
+"""Decide what a download should do if a local file has the same name but different content."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Existing(StrEnum):
-    """What to do with an existing file. The values are the flags of `download`."""
+    """What to do with an existing file. The values are the corresponding `download` flags."""
 
     REPLACE = "--replace"
     SKIP = "--skip-existing"
@@ -35,17 +35,21 @@ ANSWERS = {
 
 class Overwriting:
     def __init__(self, choice: Existing | None, planned: Iterable[Path] = ()) -> None:
-        """`choice`: None asks at a terminal, and replaces in a script. `planned`: all paths of a download of many."""
+        """If `choice` is None, ask at a terminal and replace files in a script.
+
+        `planned` contains every destination path of a multi-file download.
+        """
         self._choice = choice
         self._planned = set(map(_key, planned))
 
     def path_for(self, path: Path, is_equal: Callable[[Path], bool] = lambda _: False) -> Path | None:
-        """Return where to write a content that `path` does not have, or None to leave it out.
+        """Return where to save a download whose content isn't already at `path`, or None to skip it.
 
-        `is_equal` returns whether a local file has that content, so that repeated downloads do not pile up copies.
+        `is_equal` returns whether a local file already has that content, so that repeated downloads don't pile up
+        copies.
         """
         if not os.path.lexists(path) or not (path.is_symlink() or path.is_file()):
-            # No question is needed for a free path. A folder or a special file is refused by the download itself.
+            # There's no need to ask if the path is unused. The download itself rejects folders and special files.
             return path
         match self._choice or self._ask(path):
             case Existing.REPLACE:
@@ -59,7 +63,10 @@ class Overwriting:
                 return other
 
     def _ask(self, path: Path) -> Existing:
-        """Ask what to do with an existing file. An answer with "all" also applies to the rest. A script replaces."""
+        """Ask what to do with an existing file. In a script, always replace it.
+
+        An answer ending in "all" also applies to the remaining files.
+        """
         if not can_ask():
             tell(f"Replacing {path} (use --skip-existing or --keep-both to keep existing files)")
             return Existing.REPLACE
@@ -80,5 +87,5 @@ class Overwriting:
 
 
 def _key(path: Path) -> str:
-    # The path is folded, because some file systems ignore case.
+    # Case-fold the path, because some file systems are case-insensitive.
     return folded(str(path))

@@ -40,18 +40,18 @@ KINDS = {
 }
 REUSED = {Action.MOVE: "moved", Action.COPY: "copied", Action.UPDATE: "updated"}
 
-# This prefix marks the argument that is a path in the drive.
+# The prefix that marks an argument as a path in the drive.
 DRIVE = "drive:"
 
 
 @dataclass(frozen=True)
 class SyncOptions:
     is_deleting: bool = False
-    # The sync only shows what it would do.
+    # Whether to only show what the sync would do.
     is_dry: bool = False
-    # The local files are read even if their digests are known.
+    # Whether to read local files even if their digests are cached.
     is_checking: bool = False
-    # Files in the target are deleted even if the source is empty.
+    # Whether to delete files in the target even if the source is empty.
     is_sure: bool = False
     is_json: bool = False
 
@@ -66,11 +66,11 @@ class Syncing:
         self._transfers = common.transfers(session)
 
     def sync(self, source: str, target: str) -> None:
-        """Copy new and changed files from the folder `source` to the folder `target`.
+        """Copy new and changed files from the `source` folder to the `target` folder.
 
-        After a failure, continue with the other files.
+        If a file fails, continue with the remaining files.
 
-        Raises: one error for all failures, which has the type of the first; SyncClash.
+        Raises: a single error covering all failures, of the same type as the first; SyncClash.
         """
         way = self._way(source, target)
         try:
@@ -79,10 +79,10 @@ class Syncing:
             way.local.digests.save()
 
     def _sync(self, way: Up | Down, source: str, target: str) -> None:
-        """Compare both sides, and then print the plan of a dry run, or carry it out and print the result.
+        """Compare both sides, then either print the plan (in a dry run) or apply it and print the result.
 
-        A clash is an item of another kind that is in the way, such as a file where a folder is needed. It is left
-        alone and makes the sync fail at the end. `source` and `target` are the words as the user typed them.
+        A conflict is an item of the wrong kind in the target, such as a file where a folder is needed. It is left
+        unchanged and makes the sync fail at the end. `source` and `target` are the arguments as the user typed them.
         """
         comparison = self._compare(way)
         if self._options.is_dry:
@@ -112,7 +112,7 @@ class Syncing:
         return keeps_attributes(self._session)
 
     def _way(self, source: str, target: str) -> Up | Down:
-        """Return the direction of the sync. Raises: UsageWrong unless exactly one of both paths is in the drive."""
+        """Return the sync direction. Raises: UsageWrong unless exactly one of the paths is in the drive."""
         if _is_drive(source) == _is_drive(target):
             example = f"sync photos {DRIVE}/photos"
             raise UsageWrong(
@@ -128,11 +128,10 @@ class Syncing:
         return Up(self._session, self._transfers, local, drive) if is_up else Down(self._transfers, drive, local)
 
     def _compare(self, way: Up | Down) -> Comparison:
-        """Return the steps of the sync, after reading the local files whose digests are needed.
+        """Read the local files whose digests are needed, and return the sync steps.
 
-        --checksum (`is_checking`) ignores the cached digests. An older gateway keeps no times and modes, so their
-        updates are dropped. Deleting everything needs --yes, because an empty source may be a disk that is not
-        mounted.
+        --checksum (`is_checking`) ignores cached digests. Older gateways don't store times or modes, so steps that only
+        update these are dropped. Deleting everything requires --yes, because an empty source may be an unmounted disk.
         """
         doubtful = doubts(way, is_trusting_times=not self._options.is_checking)
         with metered("Comparing", sum(item.size for item in doubtful), len(doubtful)) as meter:
@@ -170,18 +169,18 @@ class Syncing:
         """Return the comparison and the result as JSON data.
 
         source target   the paths as the user typed them
-        steps           the differences, in the order in which they are handled, each with:
-                        action: "upload", "download", "make", "delete", "clear" (delete what is in the way),
-                        "clash" (left alone, though it is in the way), "leave" (cannot be transferred),
-                        "move" or "copy" (within the drive), or "update" (only time and mode)
-                        kind: "file" (also a link that is kept), "folder", "other" or "excluded"
-                        path: in the target; for "leave" where the item is
-                        size: in bytes; null unless it is a file
+        steps           the differences, in the order they are handled, each with:
+                        action: "upload", "download", "make", "delete", "clear" (delete a conflicting item),
+                        "clash" (a conflicting item that is left unchanged), "leave" (can't be transferred),
+                        "move" or "copy" (within the drive), or "update" (time and mode only)
+                        kind: "file" (including a preserved symlink), "folder", "other" or "excluded"
+                        path: the path in the target; for "leave", the item's current path
+                        size: in bytes; null unless the item is a file
                         from: the old path for "move" and "copy", otherwise null
-        same            number of files that are the same on both sides
-        extra           number of files and folders that only the target has, and that are not deleted
-        done            null if nothing was done; else the files, bytes and folders that were copied, the number of
-                        items that were deleted, moved, copied and updated, and the failures as text
+        same            number of files that are identical on both sides
+        extra           number of files and folders that exist only in the target and aren't deleted
+        done            null in a dry run; otherwise the files, bytes and folders transferred, the number
+                        of items deleted, moved, copied and updated, and the failure messages
         """
         return {
             "source": words[0],
@@ -213,7 +212,7 @@ def _is_drive(word: str) -> bool:
 
 
 def _word(word: str) -> str:
-    """Return the path in the drive without its prefix. The prefix alone stands for the current folder."""
+    """Strip the prefix from a drive path. The prefix on its own means the current folder."""
     return word.removeprefix(DRIVE) or "."
 
 
@@ -225,7 +224,7 @@ def _existing(word: str) -> Path:
 
 
 def _line(way: Up | Down, step: Step) -> str:
-    """Return the line that describes one step of a sync to the user."""
+    """Return a one-line description of a sync step for the user."""
     item = step.item
     path = render.printable(way.target.display_path(item))
     if item.kind is Kind.FOLDER:
@@ -246,9 +245,9 @@ def _line(way: Up | Down, step: Step) -> str:
 
 
 def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
-    """Return a step as JSON data. Its path is in the target, but a skipped item is named where it lies.
+    """Return a step as JSON data, with its path in the target, or its current path for a skipped item.
 
-    A step has a `reason` only for an item of the drive that the local disk cannot hold.
+    A step only has a `reason` if its item is in the drive and can't be stored on the local disk.
     """
     of_action = way.source if step.action is Action.LEAVE else way.target
     side = way.drive if step.reason else of_action

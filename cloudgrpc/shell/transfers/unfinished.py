@@ -1,4 +1,4 @@
-"""List unfinished uploads and discard them, for the shell's `uploads` command."""
+"""List and discard unfinished uploads for the shell's `uploads` command."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Unfinished:
-    """The unfinished uploads of one user, and those that others send to the user's drive."""
+    """A user's unfinished uploads, including those that other people are sending to the user's drive."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -44,14 +44,14 @@ class Unfinished:
         render.print_table(["Stored", "Kept until", "ID", "From", "Name"], rows, right=["Stored"])
 
     def drop(self, upload_ids: Sequence[str], is_all: bool) -> None:
-        """Discard unfinished uploads. `is_all`: those that the person can resume.
+        """Discard the given unfinished uploads or, with `is_all`, all those that the user can resume.
 
-        Raises: UsageWrong; one error for all failures.
+        Raises: UsageWrong; a single error covering all failures.
         """
         if is_all == bool(upload_ids):
             raise UsageWrong(reason="uploads drop requires either --all or IDs from the list of uploads")
         known = {upload.upload_id: upload for upload in unfinished_uploads(self._session, whole_drive=True)}
-        # The user cannot resume an upload that another person sends, or one that runs as a single stream.
+        # The user can't resume someone else's upload or a single-stream upload.
         own = [upload_id for upload_id, upload in known.items() if not (upload.sender_email or upload.is_single_stream)]
         attempts = Attempts()
         for upload_id in own if is_all else map(str.lower, upload_ids):
@@ -73,15 +73,15 @@ class Unfinished:
 def _facts(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:
     """Return an unfinished upload as JSON data.
 
-    id                 `uploads drop` accepts it
-    name
+    id                 the ID to pass to `uploads drop`
+    name               the filename
     folder             path of the target folder; null if it no longer exists
-    size               bytes of the whole file
-    stored_bytes       bytes that are already stored
-    created_at         when the upload began
-    ends_at            when the upload is discarded unless it is resumed
-    sender             e-mail address of another person who sends it, or null
-    through_link       whether a visitor of a link sends it
+    size               size of the whole file in bytes
+    stored_bytes       bytes stored so far
+    created_at         when the upload started
+    ends_at            when the upload expires unless it is resumed
+    sender             the sender's email address if it's someone else, or null
+    through_link       whether a visitor is uploading through a link
     """
     return {
         "id": upload.upload_id,

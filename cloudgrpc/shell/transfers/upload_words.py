@@ -1,4 +1,4 @@
-"""Tell which words of an `upload` name files on this computer, and which one names the target in the drive."""
+"""Split the arguments of `upload` into local paths and a target in the drive."""
 
 from __future__ import annotations
 
@@ -24,16 +24,18 @@ NEITHER = "neither a folder in your drive nor a file on this computer"
 
 class UploadWords:
     def __init__(self, places: Places, *, is_recursive: bool, is_expanding: bool) -> None:
-        """`is_expanding`: expand wildcards, because no shell of the system has seen the words."""
+        """Set `is_expanding` to expand wildcards when the system shell hasn't already done so."""
         self._places = places
         self._is_recursive = is_recursive
         self._is_expanding = is_expanding
         self.has_asked = False
 
     def split(self, words: Sequence[str], to: str | None) -> tuple[list[str], RemotePlace]:
-        """Return the local paths and their target, which is a folder or a file to replace.
+        """Return the local paths and the target, which is either a folder or a file to replace.
 
-        `to`: the value of --to. Raises: Missing, LocalFile, UsageWrong.
+        `to` is the value of --to.
+
+        Raises: Missing, LocalFile, UsageWrong.
         """
         last = self._last_word(words) if to is None and len(words) > 1 else None
         if to is not None:
@@ -45,12 +47,12 @@ class UploadWords:
             target = self._places.folder(".")
         paths = [path for word in words for path in self._matches(word) or [word]]
         if target.is_shared_list:
-            # A list of shares cannot hold files, so this raises UsageWrong.
+            # The list of shares can't contain files, so this raises UsageWrong.
             target = self._places.folder(target.path)
         return list(dict.fromkeys(paths)), target
 
     def _last_word(self, words: Sequence[str]) -> RemotePlace | None:
-        """Return the target that the last word names, or None if it is one more local path."""
+        """Return the target named by the last argument, or None if that argument is another local path."""
         word = words[-1]
         if os.path.lexists(word):
             return self._also_local(word)
@@ -64,7 +66,7 @@ class UploadWords:
             raise
 
     def _also_local(self, word: str) -> RemotePlace | None:
-        """Return the target for a last word that exists on this computer, or None if it is to be uploaded."""
+        """Resolve a last argument that exists locally. Return the target, or None if it should be uploaded."""
         try:
             found = self._places.find(word)
         except (Missing, InvalidField):
@@ -72,7 +74,7 @@ class UploadWords:
         if not found.is_folder:
             return None
         if word == "/" or (Path(word).is_dir() and not self._is_recursive):
-            # The local folder could not be uploaded, so the word must mean the target.
+            # The local folder can't be uploaded, so the argument must be the target.
             return found
         both = f"{word} exists both on this computer and in your drive"
         if can_ask():
@@ -88,13 +90,13 @@ class UploadWords:
             raise UsageWrong(
                 reason=f"{both}; use --to {shell_quoted(word)} to upload into it, or add --to . to upload it"
             )
-        # Scripts rely on `upload -r a b` sending both folders each time.
+        # Scripts rely on `upload -r a b` uploading both folders every time.
         return None
 
     def _found(self, word: str, reason: str) -> RemotePlace:
-        """Return a file or folder in the drive.
+        """Look up a file or folder in the drive.
 
-        Raises: Missing. If the user could create the folder: FolderUnknown, with `reason` in its message.
+        Raises: Missing, or FolderUnknown if the user could create the folder. The message includes `reason`.
         """
         try:
             return self._places.find(word)
@@ -104,7 +106,7 @@ class UploadWords:
             raise FolderUnknown(path=word, reason=reason, folder=render.printable(shell_quoted(word))) from error
 
     def _matches(self, word: str) -> list[str]:
-        """Return the local paths that a pattern matches. A part of it that is an existing name matches only itself."""
+        """Return the local paths matching a pattern. A component that exists literally matches only itself."""
         if not self._is_expanding or not is_pattern(word):
             return []
         found = [Path()]
@@ -115,7 +117,7 @@ class UploadWords:
         if word.endswith(SEPARATORS):
             found = [path for path in found if path.is_dir()]
 
-        # A file that is named "-" must not be taken for the standard input.
+        # A file named "-" must not be mistaken for standard input.
         paths = [str(path) for path in found]
         return [f"./{path}" if path == STDIN else path for path in paths]
 

@@ -55,11 +55,11 @@ class UploadOptions:
     is_recursive: bool = False
     is_resuming: bool = False
     expected_version: int | None = None
-    # A content is sent even if the drive has it.
+    # Whether to upload content even if the drive already has it.
     is_forced: bool = False
-    # What is read from stdin gets this name.
+    # The filename for data read from stdin.
     name: str | None = None
-    # The command is a line of the prompt or of a script, not the program's arguments.
+    # Whether the command came from the shell's prompt or a script, rather than from the program's arguments.
     is_typed: bool = False
 
 
@@ -73,11 +73,11 @@ class Uploading:
         self._transfers = common.transfers(session)
 
     def upload(self, words: Sequence[str], to: str | None) -> None:
-        """Upload files and folders. After a failure, continue with the other files.
+        """Upload files and folders. If a file fails, continue with the remaining files.
 
-        `to`: the value of --to, the target in the drive.
+        `to` is the target in the drive, as given with --to.
 
-        Raises: one error for all failures, which has the type of the first.
+        Raises: a single error covering all failures, of the same type as the first.
         """
         if not all(words):
             raise UsageWrong(reason="paths can't be empty; use . for the current folder")
@@ -91,7 +91,7 @@ class Uploading:
             raise UsageWrong(reason="--if-version only works with a single file")
         if not target.is_folder and not is_single:
             raise UsageWrong(reason=f"{target.path} is a file, so it can only be replaced by a single file")
-        # If the user had to say what the last word means, the command that resumes states the answer with --to.
+        # If we had to ask what the last argument means, put the answer in the resume command as --to.
         command = self._command(paths, target.path) if reader.has_asked else self._command(words, to)
         if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
             with resumable(self._transfers, command, RESUME, goes_on=True):
@@ -101,9 +101,9 @@ class Uploading:
             self._upload_one(source, target)
 
     def _check_stdin(self, paths: Sequence[str]) -> None:
-        """Check the use of "-" and --name. Raises: UsageWrong.
+        """Validate the use of "-" and --name. Raises: UsageWrong.
 
-        At the prompt or in a script (`is_typed`), stdin carries the commands and cannot also carry a file.
+        At the prompt or in a script (`is_typed`), commands are read from stdin, so a file can't be read from there too.
         """
         if STDIN not in paths:
             if self._options.name is not None:
@@ -117,7 +117,7 @@ class Uploading:
 
     @contextmanager
     def _opened(self, word: str, target: RemotePlace) -> Iterator[Source]:
-        """Open a local file for the upload. For "-", copy stdin to a temporary file first, to learn its size."""
+        """Open a local file for upload. For "-", first copy stdin to a temporary file to find its size."""
         if word != STDIN:
             with source_of(Path(word), tell_grown) as source:
                 yield source
@@ -125,14 +125,15 @@ class Uploading:
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
         name = target.name if target.file else name
         with spooled(Path(name), pieces_of(Path(name), sys.stdin.fileno())) as source:
-            # The name is set directly, because a path of Windows would lose a part of "a:b".
+            # Set the name directly, because a Windows path would drop part of a name such as "a:b".
             source.name = name
             yield source
 
     def _upload_one(self, source: Source, target: RemotePlace) -> None:
-        """Upload one file into the folder `target`, or as the next version of the file `target`, and print the result.
+        """Upload a single file and print the result.
 
-        If the drive has the same content under that name, only its time and mode are updated.
+        `target` is either the destination folder or a file that gets a new version. If the drive already has the same
+        content under that name, only the time and mode are updated.
         """
         name = check_local_name(source.path, source.name)
         shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
@@ -158,9 +159,9 @@ class Uploading:
         print(f"Uploaded {shown} ({took}){version}, ID {uploaded.file_id}")
 
     def _tell_resumed(self, *, is_any: bool) -> None:
-        """After --resume without an interrupted upload, tell the user that the whole file was sent.
+        """Tell the user that the whole file was uploaded if --resume found nothing to resume.
 
-        `is_any`: there was an upload to resume.
+        `is_any` is true if there was an upload to resume.
         """
         if self._options.is_resuming and not is_any:
             print("There was no upload to resume, so the whole file was uploaded.", file=sys.stderr)
@@ -168,7 +169,7 @@ class Uploading:
     def _equal_file(self, source: Source, target: RemotePlace) -> pb.FileEntry | None:
         """Return the file that the upload would replace, if it has the same content.
 
-        Raises: VersionMoved if --if-version names an old version. The gateway would report it only after the whole
+        Raises: VersionMoved if --if-version is out of date. The gateway would only report this after the whole
         transfer.
         """
         name = source.name
@@ -176,7 +177,7 @@ class Uploading:
         expected = self._options.expected_version
         version = there.version if there else 0
         is_expected = expected in {None, version}
-        # After --resume, the unexpected version may be the one that the interrupted command has made.
+        # With --resume, the unexpected version may have been created by the interrupted command.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
         if there and may_skip and there.file_size == source.size and not there.attributes.link_target:
             with metered("Comparing", source.size) as meter:
@@ -189,7 +190,7 @@ class Uploading:
     def _unfinished(self, source: Source, target: RemotePlace) -> Mapping[str, pb.UploadStatus]:
         """Return the uploads that can be resumed.
 
-        Without --resume, return none, but tell the user about an interrupted one.
+        Without --resume, return an empty mapping, but tell the user if an earlier upload of this file was interrupted.
         """
         if source.size <= LONG_BYTES:
             return {}
@@ -204,10 +205,10 @@ class Uploading:
         return {}
 
     def _upload_many(self, paths: Sequence[Path], target: RemotePlace) -> None:
-        """Upload several files or whole folders into the folder `target`, and print a summary.
+        """Upload multiple files or whole folders into the `target` folder, and print a summary.
 
-        Files that the drive has already are skipped without --force. Symbolic links are kept only if the gateway
-        stores attributes, because an older one would turn them into text files.
+        Files that are already in the drive are skipped unless --force is given. Symlinks are only preserved if the
+        gateway stores attributes, because an older gateway would turn them into text files.
         """
         is_recursive = self._options.is_recursive
         with_links = is_recursive and keeps_attributes(self._session)
@@ -215,7 +216,7 @@ class Uploading:
         for path in found.left_out:
             tell(left_out_words(path, with_links=with_links))
         for folder in found.folders:
-            # The names differ if the user named the folder as . or ..
+            # The names differ if the user specified the folder as "." or "..".
             if folder.path.name != folder.name:
                 contents = line_of("sync", [], [str(folder.path), f"drive:{target.path}"])
                 tell(

@@ -19,7 +19,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # Kubernetes makes secrets readable by the group, which the program refuses.
+        # Kubernetes makes secrets group-readable, which CloudGrpc rejects.
         - name: keys
           image: cloudgrpc
           command: [sh, -c, "install -m 600 /run/given/* /run/keys/"]
@@ -53,7 +53,7 @@ spec:
             httpGet: {path: /healthz, port: 9090}
             timeoutSeconds: 10
             failureThreshold: 6
-          # Not /readyz: that waits for nodes, which can only join a gateway that is ready.
+          # Don't use /readyz: it waits for nodes, and they can only join a gateway that's already ready.
           readinessProbe:
             tcpSocket: {port: 50051}
           lifecycle: &drained

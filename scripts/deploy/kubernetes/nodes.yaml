@@ -27,7 +27,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # Kubernetes makes secrets readable by the group, which the program refuses.
+        # Kubernetes makes secrets group-readable, which CloudGrpc rejects.
         - name: keys
           image: cloudgrpc
           command: [sh, -c, "install -m 600 /run/given/* /run/keys/"]

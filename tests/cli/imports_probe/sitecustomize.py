@@ -1,7 +1,7 @@
-"""Loaded by any Python that has this folder on its path: at its end it tells what it had imported, and how long it ran.
+"""Report a process's imports and CPU time at exit. Any Python process with this folder on its path loads this module.
 
-Into $IMPORTS_TOLD, a folder, as <process id>.json: the words it was started with, the packages that are not Python's
-own, and the CPU time of this process, in seconds.
+The report is written to <process id>.json in the folder $IMPORTS_TOLD. It contains the command-line arguments, the
+imported packages outside the standard library, and the process's CPU time in seconds.
 """
 
 import atexit
@@ -17,7 +17,7 @@ def _tell() -> None:
     told = {"words": sys.orig_argv, "packages": packages, "cpu_s": time.process_time()}
     path = Path(os.environ["IMPORTS_TOLD"]) / str(os.getpid())
     path.write_text(json.dumps(told), encoding="utf-8")
-    path.replace(path.with_suffix(".json"))  # whole, whoever looks meanwhile
+    path.replace(path.with_suffix(".json"))  # atomic, so readers never see a partial file
 
 
 if "IMPORTS_TOLD" in os.environ:

@@ -1,1 +1,1 @@
-"""The steps of the model test. Each module here is a topic, and every `@step` in it is found automatically."""
+"""Steps for the model-based test. Each module is a topic, and every `@step` in it is discovered automatically."""

@@ -1,7 +1,7 @@
-"""Steps that back the metadata up onto the boxes, and recover a lost server from there.
+"""Steps that back up the metadata to the nodes, and recover a lost server from those backups.
 
-A recovery loses nothing. Going back to a backup on purpose takes the files back.
-It takes back no payment, and nothing that was revoked since.
+A recovery loses nothing. Deliberately restoring an earlier backup rolls back the files, but it doesn't undo any payment
+or revocation made since.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def go_back(history: History) -> None:
         backup and len(history.said) > backup.step_number + STEPS_BEFORE_LOSS and len(drive.awake) == len(BOXES)
     )
     del history.memory["backup"]
-    # Later backups replace this one within hours.
+    # Newer backups replace this one within hours.
     history.need(drive.now_s < backup.model.now_s + HOUR_S)
     history.say(f"the server is lost, and recovered from the backup of step {backup.step_number}")
     drive.await_log()
@@ -54,7 +54,7 @@ def go_back(history: History) -> None:
     drive.operate("RestoreMetadata", node_backup=backup.name)
     drive.eventually(lambda: not _is_comparing(history), "the boxes and payments are compared")
     take_model_back(history, backup)
-    # Strangers are served while the drive is still read-only.
+    # Public downloads are served even while the server is still read-only.
     history.invariants.check_strangers(is_full=True)
     drive.operate("ReconcileCluster", open=True)
     history.sign_in_again()
@@ -84,9 +84,9 @@ def _is_comparing(history: History) -> bool:
 
 
 def _suspend_links(present: Model, past: Model) -> None:
-    """Record that a recovery stops each link that would show a file again which its owner has taken out of it.
+    """Record that a recovery suspends any link that would expose a file its owner has since removed from it.
 
-    It may stop other links too, such as one whose file has left and returned.
+    The recovery may suspend other links too, such as one whose file was moved out and then back in.
     """
     for link in present.grants[: len(past.grants)]:
         if link.way is Way.LINK:

@@ -1,4 +1,4 @@
-"""Steps in which an honest box sleeps, or loses its disk. Only one box is in trouble at a time."""
+"""Steps in which an honest node goes offline or loses its disk. Only one node is affected at a time."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def sleep_two_nights(history: History) -> None:
 
 @step(0, focused=0.3)
 def lose_disk(history: History) -> None:
-    """Let a disk rot until its box is distrusted, and give the box a new one."""
+    """Corrupt a node's disk until the node is distrusted, then replace the disk."""
     drive = history.drive
     history.need(len(drive.awake) == len(BOXES))
     box = history.pick(BOXES)
@@ -49,7 +49,7 @@ def lose_disk(history: History) -> None:
     history.invariants.note_outage(f"disk {history.serial()}")
     history.memory.pop("backup", None)
     for path in drive.cluster.chunk_files_and_pieces(box).values():
-        # The box is running, and may have deleted the file since it was listed.
+        # The node is running, so it may have deleted the file since it was listed.
         with suppress(FileNotFoundError), path.open("r+b") as file:
             file.write(bytes(path.stat().st_size))
     for _ in range(3):
@@ -87,7 +87,10 @@ def _await_offline(drive: Drive, box: str) -> None:
 
 
 def _await_repair(drive: Drive) -> None:
-    """Wait for the status, which is cheap but may lag, and then for the check that reads the boxes' own lists."""
+    """Wait until every chunk has all its copies.
+
+    Poll the status first, which is cheap but may lag. Then run the check that reads the nodes' own chunk lists.
+    """
 
     def is_repaired() -> bool:
         if drive.operate("GetSystemStatus").chunks.missing:

@@ -1,4 +1,4 @@
-"""Steps that look at what fills a drive, and delete duplicates."""
+"""Steps that list what takes up space in a drive, and delete duplicates."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def list_duplicates(history: History) -> None:
     history.say(f"{owner} lists the duplicates")
     by_content = defaultdict(list)
     for file in history.model.files(owner):
-        # A side file is no duplicate, because each photo needs its own.
+        # Sidecar files don't count as duplicates, because each photo needs its own.
         if file.ending != SIDE_FILE_ENDING:
             by_content[file.content].append(file.entry_id)
     expected = sorted(sorted(ids) for content, ids in by_content.items() if content and len(ids) > 1)
@@ -48,7 +48,7 @@ def list_duplicates(history: History) -> None:
 
 @step(1.5)
 def trash_duplicate(history: History) -> None:
-    """Delete a file in favour of another, which may have been changed or deleted, as in a tab that is out of date."""
+    """Delete a file as a duplicate of one that may have since changed or been deleted, as a stale tab would."""
     model = history.model
     owner = history.owner()
     file = history.pick(model.files(owner))

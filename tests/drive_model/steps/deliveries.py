@@ -1,4 +1,7 @@
-"""Steps in which the seller's phone forwards SMS: repeated, late, forged and reversed ones, also to two gateways."""
+"""Steps in which the seller's phone forwards payment SMS messages.
+
+These include duplicate, late, forged and reversed messages, and delivery to two gateways.
+"""
 
 from __future__ import annotations
 
@@ -32,13 +35,13 @@ class Phone:
     url: str = ""
     balance: int = 1
     ended_urls: list[str] = field(default_factory=list)
-    # Each of these SMS has paid a payment.
+    # The messages that have already been matched to a payment.
     used: list[Sms] = field(default_factory=list)
 
 
 @step(0.1, focused=4)
 def pay_at_night(history: History) -> None:
-    """The claim, its SMS, a repetition and the SMS before it arrive in any order."""
+    """Deliver a claim, its SMS, a duplicate of that SMS and the previous SMS in random order."""
     buyer = history.pick(history.model.active())
     history.say(f"{buyer} pays, and the seller's phone forwards its SMS twice and out of order")
     _settle_balance(history)
@@ -160,7 +163,10 @@ def _connect(history: History) -> str:
 
 
 def _settle_balance(history: History) -> None:
-    """Let a statement vouch for the balance, which the drive does not know with a new key or after going back."""
+    """Confirm the balance by importing a statement.
+
+    The server doesn't know the balance after a key change or a rollback to a backup.
+    """
     sms = _receive(history)
     _deliver(history, sms)
     statement = f"Transaction ID,Paid In\n{sms.transaction_id},{PRICE}"
@@ -199,7 +205,7 @@ def _deliver(history: History, sms: Sms, sender: str = SENDER, port: int = 0) ->
 
 
 def _expect_served(history: History, buyer: str, payment_id: str, sms: Sms) -> None:
-    """Check that a claim has its storage. `payment_id` is "" if a rate limit has refused the claim."""
+    """Check that a claimed payment was completed. `payment_id` is "" if the claim was rate-limited."""
     if payment_id:
         require(history.users[buyer].payment(payment_id).status == "completed", 3, f"{buyer} has paid, but waits")
         credit(history, buyer, FOR_EVER, payment_id)

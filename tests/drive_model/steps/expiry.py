@@ -1,4 +1,4 @@
-"""Steps in which time passes, so that shares, links, the trash, purchases and closed accounts end."""
+"""Steps that advance the clock, so that shares, links, trashed files, purchases and closed accounts expire."""
 
 from __future__ import annotations
 

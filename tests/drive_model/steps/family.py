@@ -1,4 +1,4 @@
-"""Steps of a drive at home: the operator hands out sign-in links, sells nothing, and lets quotas follow the disks."""
+"""Steps for a home server: the admin hands out sign-in links, sells nothing, and lets quotas track disk space."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ GIB = 1 << 30
 EVERYDAY_STEPS = [one for topic in (files, sharing, trash) for one in vars(topic).values() if isinstance(one, Step)]
 STEPS_MEANWHILE = 8
 
-# A link must work only until this long before its end, because waiting for a rate limit moves the clock.
+# A link isn't required to work this close to its expiry, because waiting for a rate limit advances the clock.
 MARGIN_S = 900
 
 
@@ -32,7 +32,8 @@ class SignInLink:
     email: str
     code: str
     expires_at_s: float
-    # This is the owner's session when the link was made. A disabled account or a recovery ends both.
+    # The owner's session when the link was created. Disabling the account or recovering the server invalidates both the
+    # session and the link.
     session: str
     is_spent: bool = False
 
@@ -64,7 +65,7 @@ def use_sign_in_link(history: History) -> None:
 
 @step(0.3, focused=4)
 def use_ended_sign_in_link(history: History) -> None:
-    """A link that was used, replaced or outlived opens nothing, also after a recovery."""
+    """Check that a used, replaced or expired sign-in link is rejected, even after a recovery."""
     link = history.pick([one for one in history.memory.get("sign-in links", []) if _has_ended(history, one)])
     history.say(f"somebody tries an ended sign-in link of {link.name}")
     require(_is_refused(history, link.email, link), 2, "an ended sign-in link opened an account")
@@ -88,7 +89,7 @@ def _is_refused(history: History, email: str, link: SignInLink) -> bool:
 
 @step(0.05, focused=3)
 def sell_nothing_for_a_while(history: History) -> None:
-    """Nobody can buy, and everybody keeps what they have bought."""
+    """Turn off sales, and check that no one can buy storage but everyone keeps what they've bought."""
     buyer = history.pick(history.model.active())
     history.say(f"the drive stops selling, and {buyer} tries to buy")
     history.drive.operate("SetSite", settings={"sells": False}, change=["sells"])
@@ -106,7 +107,7 @@ def sell_nothing_for_a_while(history: History) -> None:
 
 @step(0, focused=8)
 def share_the_space_for_a_while(history: History) -> None:
-    """A relative's quota follows the boxes. The operator has set the other quotas, so those stay."""
+    """Check that a relative's quota tracks node capacity, while quotas set by the admin stay unchanged."""
     drive = history.drive
     history.need("has shared its space" not in history.memory)
     history.memory["has shared its space"] = True

@@ -1,4 +1,4 @@
-"""Steps that write, move and copy files, and that handle their versions."""
+"""Steps that write, move and copy files, and manage their versions."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from drive_model.history import History
 
-MAX_ENTRIES = 14  # of a drive; small drives are quick to check, and their steps meet
+MAX_ENTRIES = 14  # per drive; small drives are quick to check, and make steps more likely to interact
 
 
 @step(10)
@@ -40,7 +40,7 @@ def save_often(history: History) -> None:
 
 
 def write(history: History, file: Entry) -> None:
-    """Upload new content to a file, which need not exist yet."""
+    """Upload new content to a file, creating the file if needed."""
     writer = history.writer_in(file.owner, file.parent_id)
     content = history.new_content()
     history.say(f"{writer} uploads {len(content)} bytes to {file.owner}'s {history.model.path(file)}")
@@ -55,7 +55,10 @@ def write(history: History, file: Entry) -> None:
 
 
 def add_version(history: History, file: Entry, content: bytes, send: Callable[[], int]) -> None:
-    """Call `send`, which returns the new version's number. Only a full drive may refuse, or drop older versions."""
+    """Call `send`, which returns the new version's number, and record the version in the model.
+
+    The server may reject the version, or drop previous versions, only if the drive is full.
+    """
     model = history.model
     if model.surely_fits(file.owner, len(content)):
         number = send()

@@ -1,4 +1,4 @@
-"""Steps that give files to strangers, and by which the operator stops that."""
+"""Steps that give visitors access to files, and steps in which the admin blocks that access."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def end_link(history: History) -> None:
 
 @step(0.5)
 def play(history: History) -> None:
-    """Ask for the address from which a phone's player reads a file without a password."""
+    """Request the URL that a phone's media player uses to read a file without a password."""
     owner = history.owner()
     file = history.pick(history.model.files(owner))
     path = history.model.path(file)

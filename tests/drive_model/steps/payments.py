@@ -1,4 +1,4 @@
-"""Steps that buy storage, through Campay, by a transfer or with a voucher, and that pay it back."""
+"""Steps that buy storage through Campay, by transfer or with a voucher, and steps that refund it."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ TILL = {"name": "Till", "number": "5123456", "holder": "The shop"}
 
 @dataclass
 class Gift:
-    """A gift that was paid. Its `purchase` adds no storage, and its `redemption` is the recipient's."""
+    """A gift that has been paid for. Its `purchase` adds no storage, and `redemption` is the recipient's purchase."""
 
     buyer: str
     tier: dict[str, Any]
@@ -35,7 +35,7 @@ class Gift:
 
 @step(0.1, focused=3)
 def buy(history: History) -> None:
-    """Buy, and send the same request again as after a lost reply."""
+    """Buy storage, then retry the same request as if the response had been lost."""
     buyer = history.pick(history.model.active())
     tier = history.pick([FOR_EVER, MONTHLY])
     history.say(f"{buyer} buys {tier['name']}, and repeats the request")
@@ -71,7 +71,7 @@ def redeem_voucher(history: History) -> None:
     require(is_as_previewed, 4, "the voucher gave other storage than its preview showed")
     credit(history, buyer, tier, payment.payment_id)
     history.call(buyer, "RedeemVoucher", code=voucher.code)
-    # The gateway limits the wrong codes of one connection, which all histories share.
+    # The gateway rate-limits wrong codes per connection, and all histories share one connection.
     if history.drive.now_s > history.drive.guessed_at_s + GUESS_INTERVAL_S:
         history.drive.guessed_at_s = history.drive.now_s
         history.add_words(f", and {other} tries it too")
@@ -83,7 +83,7 @@ def redeem_voucher(history: History) -> None:
 
 @step(0.05, focused=1)
 def sell_in_another_currency(history: History) -> None:
-    """Make a voucher while the drive sells in shillings, and redeem it once the drive is back at francs."""
+    """Create a voucher while the site sells in shillings, and redeem it after switching back to francs."""
     buyer = history.pick(history.model.active())
     history.say(f"{buyer} redeems a voucher from a time in which the drive sold in KES")
     drive = history.drive
@@ -102,7 +102,7 @@ def sell_in_another_currency(history: History) -> None:
 
 @step(0.2, focused=8)
 def pay_by_transfer(history: History) -> None:
-    """A stranger claims the payer's transaction first, and the operator confirms the payer's claim twice."""
+    """Let another user claim the payer's transaction first, then have the admin confirm the payer's claim twice."""
     buyer = history.pick(history.model.active())
     stranger = history.other_person(buyer)
     tier = history.pick([FOR_EVER, MONTHLY])
@@ -124,7 +124,10 @@ def pay_by_transfer(history: History) -> None:
 
 @step(0.2, focused=4)
 def use_transaction_again(history: History) -> None:
-    """Neither a new claim nor the confirmation of an old one uses a transaction twice, also after a recovery."""
+    """Check that a transaction can't be reused by a new claim or by confirming an old one.
+
+    This must hold even after a recovery.
+    """
     transaction_id, false_id = history.pick(history.memory.get("used transactions", []))
     stranger = history.pick(history.model.active())
     history.say(f"{stranger} claims the used transaction {transaction_id}, and the operator confirms its rival")
@@ -164,7 +167,7 @@ def buy_gift(history: History) -> None:
 
 @step(0.3, focused=4)
 def redeem_gift(history: History) -> None:
-    """Anybody redeems a gift, also its buyer, and also after a recovery or the erasure of its buyer."""
+    """Redeem a gift as any user, including its buyer, even after a recovery or after the buyer is erased."""
     gift = history.pick([one for one in history.memory.get("gifts", []) if _is_redeemable(one)])
     recipient = history.pick(history.model.active())
     history.say(f"{recipient} redeems the gift of {gift.buyer} twice")
@@ -180,10 +183,10 @@ def redeem_gift(history: History) -> None:
 
 @step(0.1, focused=2)
 def redeem_spent_gift(history: History) -> None:
-    """A gift that was used or refunded adds nothing, also after a recovery or the erasure of its recipient."""
+    """Check that a used or refunded gift adds no storage, even after a recovery or if its recipient is erased."""
     gift = history.pick([one for one in history.memory.get("gifts", []) if not _is_redeemable(one)])
     person = history.pick(history.model.active())
-    # The gateway limits the wrong codes of one connection, which all histories share.
+    # The gateway rate-limits wrong codes per connection, and all histories share one connection.
     history.need(history.drive.now_s > history.drive.guessed_at_s + GUESS_INTERVAL_S)
     history.drive.guessed_at_s = history.drive.now_s
     history.say(f"{person} tries the spent gift of {gift.buyer}")
@@ -197,7 +200,7 @@ def redeem_spent_gift(history: History) -> None:
 @step(0.1, focused=2)
 def refund_gift(history: History) -> None:
     paid = [one for one in history.memory.get("gifts", []) if not one.purchase.is_refunded]
-    # The refund of a month moves the months after it, which the model does not follow.
+    # Refunding a month shifts the months after it, which the model doesn't track.
     gift = history.pick([one for one in paid if not (one.redemption and one.tier["days"])])
     history.say(f"the operator refunds the gift of {gift.buyer}")
     history.drive.operate("RefundPayment", payment_id=gift.purchase.payment_id, reason="Bought by mistake")
@@ -212,7 +215,10 @@ def _is_redeemable(gift: Gift) -> bool:
 
 
 def claim_transfer(history: History, buyer: str, tier: dict[str, Any], text: str, *, is_gift: bool = False) -> str:
-    """Order a tier for a transfer and claim it. Return the payment's ID, or "" for a used ID and at a rate limit."""
+    """Order a tier to be paid by transfer, and claim the payment.
+
+    Return the payment ID, or "" if the transaction ID was already used or the request was rate-limited.
+    """
     history.drive.operate("SetPaymentPlaces", places=[TILL])
     (place,) = history.drive.operate("GetPaymentPlaces").places
     history.drive.pace_payment()
@@ -250,7 +256,10 @@ def refund(history: History) -> None:
 
 
 def credit(history: History, buyer: str, tier: dict[str, Any], payment_id: str) -> None:
-    """Storage for ever adds up. A further month begins when the last one ends."""
+    """Record a purchase in the model.
+
+    Lifetime purchases add up. Each additional month starts when the previous one ends.
+    """
     purchases = history.model.accounts[buyer].purchases
     begins_at_s = history.drive.now_s
     ends_at_s = NEVER

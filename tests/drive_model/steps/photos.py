@@ -1,4 +1,4 @@
-"""Steps that add photos and side files, and that hide photos. Other topics then move, copy, give and rewind them."""
+"""Steps that add photos and sidecar files, and hide photos. Other topics then move, copy, share and rewind them."""
 
 from __future__ import annotations
 

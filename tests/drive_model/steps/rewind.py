@@ -1,7 +1,7 @@
-"""Steps that rewind a folder or a drive, and undo that.
+"""Steps that rewind a folder or a drive, and undo the rewind.
 
-The model does not plan a rewind. It takes over the resulting tree, and holds it against the preview, against the
-versions that were promised, and against what the owner had given to others.
+The model doesn't predict the result of a rewind. It adopts the resulting tree, and checks it against the preview, the
+promised versions, and what the owner had shared with others.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 RECENT_MOMENTS = 40
 
-# In this share of the rewinds, the owner lets links and shares show what they never showed.
+# The fraction of rewinds in which the owner lets links and shares reveal content they never showed before.
 REVEALING = 0.15
 
 
@@ -63,7 +63,7 @@ def _rewind_somewhere(history: History, owner: str) -> None:
 
 
 def _rewind(history: History, owner: str, request: dict[str, Any]) -> Sequence[pb.RewindChange]:
-    """Preview a rewind, carry it out, and return the changes that the preview named."""
+    """Preview a rewind, run it, and return the changes that the preview listed."""
     before = trees.expected(history.model, owner)
     in_trash = trees.expected_in_trash(history.model, owner)
     announced = history.call(owner, "PreviewRewind", **request).changes

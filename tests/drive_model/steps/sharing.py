@@ -1,4 +1,4 @@
-"""Steps that share with people who have an account, by address or by an invitation link."""
+"""Steps that share entries with other users, by email address or with an invitation link."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def invite(history: History) -> None:
     owner = entry.owner
     history.need(entry.is_folder and not history.model.accounts[owner].are_links_suspended)
     history.need(history.model.suspect.isdisjoint(one.content for one in history.model.below(entry)))
-    # An invitation makes no share for somebody who already sees the folder through one above it.
+    # An invitation doesn't create a share for someone who already has access through a parent folder.
     history.need(not any(map(history.model.is_open, history.model.shares_over(entry, member))))
     history.say(f"{member} joins {owner}'s {history.model.path(entry)} by an invitation link")
     invitation = history.users[owner].link(entry.entry_id, access="join_read")
@@ -59,7 +59,10 @@ def unshare(history: History) -> None:
 
 
 def _require_readable(history: History, shared: Entry, member: str) -> None:
-    """Read one file by every route, because the refusals of a route that never delivers would prove nothing."""
+    """Check that a shared file can be read by every route.
+
+    If a route never worked at all, its rejections would prove nothing.
+    """
     files = [entry for entry in history.model.below(shared) if not entry.is_folder]
     if not files:
         return
@@ -70,7 +73,7 @@ def _require_readable(history: History, shared: Entry, member: str) -> None:
 
 
 def _unshared(history: History) -> tuple[Entry, str]:
-    """Choose an entry, more often a folder, and somebody with whom it was never shared."""
+    """Pick an entry, favouring folders, and a user it has never been shared with."""
     owner = history.owner()
     entry = history.given_entry(owner)
     member = history.other_person(owner)

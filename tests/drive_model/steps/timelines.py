@@ -1,6 +1,6 @@
-"""Steps that fork the change log: an older database is put back, a replaced server boots, or a box returns late.
+"""Steps that fork the change log: an older database is restored, a replaced server boots, or a node returns late.
 
-None of them loses a payment or undoes a revocation. Files may only disappear together with a warning.
+None of these may lose a payment or undo a revocation. If any files disappear, there must be a warning.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ if TYPE_CHECKING:
 BEHIND = "database_behind"
 ABANDONED = "timeline_abandoned"
 
-# The other steps create links and files in between.
+# Leaves time for other steps to create links and files between forks.
 STEPS_BETWEEN_FORKS = 12
 
 
 @step(0, focused=30)
 def fork_timeline(history: History) -> None:
-    """Take the scenarios in turn, so that every history of this topic has them all."""
+    """Run the scenarios in rotation, so that every history on this topic covers all of them."""
     count, last_step = history.memory.get("forks", (0, 0))
     history.need(len(history.drive.awake) == len(BOXES) and len(history.said) > last_step + STEPS_BETWEEN_FORKS)
     history.need(history.model.active())
-    # The fork would abandon or replace the backup that the other steps go back to.
+    # The fork would discard or replace the backup that other steps roll back to.
     history.memory.pop("backup", None)
     history.drive.await_backup_and_log()
     SCENARIOS[count % len(SCENARIOS)](history)
@@ -68,7 +68,7 @@ def _put_back_older_database(history: History, *, returns_to_nodes: bool) -> Non
 
 
 def _revive_old_server(history: History) -> None:
-    """The old server reaches only the box that has missed the recovery, so nothing stops it."""
+    """Boot the replaced server again. It only reaches the node that missed the recovery, so nothing stops it."""
     drive = history.drive
     absent = history.pick(BOXES)
     others = [box for box in BOXES if box != absent]
@@ -123,7 +123,7 @@ def _return_late(history: History) -> None:
 
 
 def _change_files_and_access(history: History) -> None:
-    """Make changes that fill more than one segment of the log."""
+    """Make changes that span more than one log segment."""
     for _ in range(2):
         for one in (files.upload, links.report, links.take_down, payments.buy):
             with suppress(Impossible):
@@ -135,7 +135,7 @@ def _change_files_and_access(history: History) -> None:
 
 
 def _pay_and_revoke(history: History) -> None:
-    """Redeem a voucher and disable a link, which works with any number of boxes."""
+    """Redeem a voucher and disable a link. Both work no matter how many nodes are online."""
     customer = history.pick(history.model.active())
     history.add_words(f", {customer} redeems a voucher")
     (voucher,) = history.drive.operate("CreateVouchers", tier_id=FOR_EVER["tier_id"], count=1).vouchers
@@ -160,7 +160,7 @@ def _restore_newest(history: History) -> None:
 
 
 def _open(history: History) -> None:
-    """Accept writes again, without waiting for the boxes that are switched off."""
+    """Reopen the server for writes, without waiting for nodes that are switched off."""
     drive = history.drive
 
     def is_compared() -> bool:

@@ -1,4 +1,4 @@
-"""Steps that delete files and folders, and bring them back."""
+"""Steps that delete and restore files and folders."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def trash(history: History) -> None:
 
 @step(2)
 def restore(history: History) -> None:
-    """Restore with one tap. The owner does not choose the place, so this gives nothing to anybody."""
+    """Restore an entry with one tap. The owner doesn't choose the folder, so this doesn't count as sharing."""
     owner = history.owner()
     entry = history.pick(history.model.trash(owner))
     history.say(f"{owner} restores {entry.name} from the trash")
@@ -54,7 +54,7 @@ def restore_to_folder(history: History) -> None:
 
 
 def _note_displaced(history: History, entry: Entry, former_folder: Entry | None) -> None:
-    """An entry that cannot return to its hidden folder gets a mark of its own."""
+    """Check that an entry is itself marked as hidden if it can't return to its hidden folder."""
     was_hidden = entry.is_hidden or (former_folder is not None and former_folder.is_hidden)
     found = history.call(entry.owner, "ResolvePath", folder_id=entry.entry_id)
     entry.is_hidden = found.file.is_hidden or found.folder.is_hidden

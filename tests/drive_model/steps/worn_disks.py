@@ -1,6 +1,6 @@
-"""Steps that damage pieces of the backups and the change log on the boxes. Each piece keeps a good copy.
+"""Steps that damage pieces of the backups and the change log on the nodes, leaving a good copy of each piece.
 
-A scrub repairs the damage, and a recovery that comes first loses nothing.
+A scrub repairs the damage, and a recovery that happens before the scrub loses nothing.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from drive_model.drive import Drive
     from drive_model.history import History
 
-# The IDs of the pieces of full backups and of log segments begin like this.
+# The ID prefixes for pieces of full backups and log segments.
 PREFIXES = ("fffffffffffe", "fffffffffffb")
 
 
@@ -32,7 +32,7 @@ def scrub_damaged_pieces(history: History) -> None:
 
     def is_repaired() -> bool:
         copies = _read_pieces(drive)
-        # A piece that another box has deleted meanwhile was merged or has expired.
+        # If another node has since deleted a piece, that piece was merged or has expired.
         needed = [copies[piece_id] for piece_id in damaged_ids if copies.get(piece_id, {}).keys() | {box} == set(BOXES)]
         return all(map(_is_intact_everywhere, needed))
 
@@ -49,11 +49,11 @@ def lose_server_with_damaged_pieces(history: History) -> None:
 
 
 def _flip_bits(history: History, boxes: list[str]) -> list[str]:
-    """Damage one piece of every backup and segment, on one of these boxes. Return the IDs of those pieces."""
+    """Damage one piece of every backup and log segment, on one of the given nodes. Return the piece IDs."""
     drive = history.drive
     drive.await_backup_and_log()
     history.invariants.note_outage(f"damage {history.serial()}")
-    # The number of pieces depends on timing, so it must not change the history's later choices.
+    # The number of pieces depends on timing, so use a separate generator to avoid changing the history's later choices.
     rng = random.Random(history.dice.random())
     intact = {piece_id: copies for piece_id, copies in _read_pieces(drive).items() if _is_intact_everywhere(copies)}
     # The last four digits are the piece's position in its file.
@@ -62,7 +62,7 @@ def _flip_bits(history: History, boxes: list[str]) -> list[str]:
         box = rng.choice(boxes)
         content = intact[piece_id][box]
         offset = rng.randrange(len(content))
-        # The box is running, and may have deleted the file since it was read.
+        # The node is running, so it may have deleted the file since it was read.
         with suppress(FileNotFoundError), (drive.cluster.node_folder(box) / "ff" / piece_id).open("r+b") as file:
             file.seek(offset)
             file.write(bytes([content[offset] ^ 1 << rng.randrange(8)]))
@@ -70,7 +70,7 @@ def _flip_bits(history: History, boxes: list[str]) -> list[str]:
 
 
 def _read_pieces(drive: Drive) -> dict[str, dict[str, bytes]]:
-    """Return the content of each piece on each box that has it."""
+    """Return the content of every copy, by piece ID and node."""
     copies: dict[str, dict[str, bytes]] = {}
     for box in BOXES:
         for chunk_id, path in drive.cluster.chunk_files_and_pieces(box).items():

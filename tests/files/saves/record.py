@@ -1,10 +1,11 @@
-"""Record what real programs send when they save a file on a mounted drive.
+"""Record the requests that real programs send when they save a file on a mounted drive.
 
-  .venv/bin/python tests/files/saves/record.py [NAME…]
+  .venv/bin/python tests/files/saves/record.py [NAME...]
 
-This rewrites the recordings here, which `tests/files/test_saves.py` plays back. It needs root, /dev/fuse and Debian's
-davfs2, rclone, vim, keepassxc, libreoffice-writer and python3-uno. A line has the method, its status and the name.
-Content 0 is empty, and content 1 is the original. Reading requests are left out.
+This overwrites the recordings in this folder, which `tests/files/test_saves.py` replays. It needs root, /dev/fuse and
+the Debian packages davfs2, rclone, vim, keepassxc, libreoffice-writer and python3-uno. Each line has the request
+method, the response status and the file name. Content 0 is empty, and content 1 is the original. Read requests are
+omitted.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ if TYPE_CHECKING:
 
 HERE = Path(__file__).resolve().parent
 SAVES = 3
-PAUSE_S = 2  # between saves; longer than the mounts wait before they upload
+PAUSE_S = 2  # between saves; longer than the mounts' upload delay
 OFFICE = f"""
 import subprocess, sys, time, uno
 from com.sun.star.connection import NoConnectException
@@ -70,7 +71,7 @@ finally:
 
 
 class Recorder(ThreadingHTTPServer):
-    """A proxy that writes a line for each request that changes something. Contents and lock tokens get numbers."""
+    """A proxy that records one line per write request. File contents and lock tokens are replaced by numbers."""
 
     def __init__(self, dav: Dav, original: bytes) -> None:
         super().__init__((HOST, 0), Forwarder)
@@ -156,7 +157,7 @@ def keepassxc(home: Path, path: Path) -> None:
 
 def vim(home: Path, path: Path) -> None:
     save = f"normal! Aword\nwrite\nsleep {PAUSE_S}\n"
-    # Without this, vim makes no backup below /tmp.
+    # Without clearing backupskip, vim doesn't back up files under /tmp.
     (home / "steps.vim").write_text(f"set backupskip= updatecount=200\nedit {path}\n{save * SAVES}quit\n")
     run(home, "vim", "-N", "-u", "NONE", "--not-a-term", "-S", "steps.vim")
 

@@ -1,4 +1,4 @@
-"""Access keys on the account's page."""
+"""Test access keys on the account page."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The account's page, and the sign-in page of a drive with its own name and rules."""
+"""Test the account page, and the sign-in page of a site with a custom name and rules."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster
     with MailServer(Certificate.make(tmp_path)) as server:
         settings = {**CALM, **server.variables(), "limits_code_reserve_percent": 100}
         cluster = make_cluster(nodes=0, web_port=free_port(), **settings)
-        for number in range(FIRST_MAILS):  # which each network gets even then
+        for number in range(FIRST_MAILS):  # each network still gets this many emails
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"early{number}@example.org"))
         cluster.wait(lambda: len(server.received) == FIRST_MAILS)
         tab = visit(cluster, "/", "phone", "fr")

@@ -1,4 +1,4 @@
-"""Connecting a sync app in the page."""
+"""Test connecting a sync app in the web app."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The list of notices, and the page that stops mails about shares."""
+"""Test the notification list and the page for unsubscribing from sharing emails."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_a_notice_is_counted_until_it_is_read_and_the_page_reports_its_language(
     stranger.press("Email me about shared files")
     calm.wait(lambda: known().wants_share_mails)
 
-    # A mail program that cannot unsubscribe by itself opens the address in the mail's header.
+    # An email client that can't unsubscribe by itself opens the URL from the email's header.
     stranger.page.goto(f"/unsubscribe?token={known().announcement_mail_token}")
     stranger.press("Unsubscribe")
     stranger.sees(

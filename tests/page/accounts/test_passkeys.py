@@ -1,4 +1,4 @@
-"""Passkeys in the page, with Chromium's virtual authenticator."""
+"""Test passkeys in the web app, using Chromium's virtual authenticator."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def her(drive):
 
 @pytest.fixture
 def phone(visit, drive, her):
-    """Her phone with a fingerprint reader, just after she has signed in by a code."""
+    """The user's phone, which has a fingerprint reader, just after signing in with a code."""
     tab = visit(drive, "about:blank", "phone", "fr", base_url=drive.settings["web_public_url"])
     tab.lock = give_lock(tab, "internal")
     tab.page.goto("/")
@@ -63,7 +63,7 @@ def add(tab):
 
 
 def forget_session(tab):
-    tab.page.goto("about:blank")  # a page that is still open would ask for a code
+    tab.page.goto("about:blank")  # a page left open would request a code
     tab.context.clear_cookies()
 
 
@@ -123,7 +123,7 @@ def test_a_removed_passkey_is_forgotten_by_the_browser_and_the_code_still_works(
     expect(phone.page.get_by_text(phone.say("Added on {day}", day=""))).to_have_count(0)
     drive.wait(lambda: not held(phone), what="the browser to forget the passkey")
 
-    # A device that was not there at the removal still has the passkey, until the drive refuses it.
+    # A device that was absent when the passkey was removed keeps it until the server rejects it.
     forget_session(phone)
     phone.devtools.send("WebAuthn.addCredential", {**phone.lock, "credential": passkey})
     phone.page.goto("/")

@@ -1,4 +1,4 @@
-"""Signing in on a phone that reloads the page, by the code or by the mail's link."""
+"""Test signing in with a code or an emailed link, on a phone that reloads the page."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def email():
 
 @pytest.fixture
 def enrolled(drive, server):
-    """A function that creates an account, and returns the token of its session."""
+    """A function that creates an account and returns its session token."""
 
     def enrol(email):
         drive.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
@@ -49,7 +49,7 @@ def enrolled(drive, server):
 
 
 def newest(server):
-    """Return the last mail with a code. Other mails may come at any time."""
+    """Return the latest email that contains a code. Other emails can arrive at any time."""
     return [mail for mail in server.received if "code" in mail.message["Subject"]][-1]
 
 
@@ -135,7 +135,7 @@ def test_in_the_same_browser_a_link_takes_one_tap_and_the_first_tab_follows(visi
 def test_a_link_with_a_path_written_into_it_opens_the_files(visit, drive, server, enrolled, email):
     enrolled(email)
     drive.auth.SendOTP(pb.SendOTPRequest(email=email, link_path="/trash"), timeout=CALL_S)
-    tab = visit(drive, newest(server).link.replace("#.", "#L3RyYXNo."))  # "/trash", as earlier releases wrote it
+    tab = visit(drive, newest(server).link.replace("#.", "#L3RyYXNo."))  # "/trash", as older releases encoded it
     tab.field("Your email address").fill(email)
     tab.press(ENTER)
     tab.page.get_by_role("navigation", name="Main menu").wait_for()

@@ -1,4 +1,4 @@
-"""The story of a newcomer who accepts the terms, in French."""
+"""Scenario: a new user accepts the terms, in French."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Browse, select and change files in a real browser."""
+"""Test browsing, selecting and changing files in a real browser."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from support.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 
-# This counts the page's requests for the stamp of its folder.
+# A script that counts the web app's requests for the current folder's change token.
 COUNT_LOOKS = """
 const send = fetch;
 window.looks = { begun: 0, ended: 0 };
@@ -341,7 +341,7 @@ def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visi
 
 @pytest.mark.parametrize(("screen", "advice"), [("phone", "from this phone"), ("desktop", "Drop or paste files here")])
 def test_an_empty_folder_advises_what_the_device_can_do_and_the_trash_has_its_name(visit, user, screen, advice):
-    user.mkdir("new")  # an empty drive has a welcome instead
+    user.mkdir("new")  # an empty drive would show the welcome screen instead
     tab = visit(user, "/", screen)
     expect(tab.page.locator("a[href='/trash']:visible")).to_have_text("Trash")
     tab.page.goto("/files/new")

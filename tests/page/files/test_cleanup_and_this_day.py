@@ -1,4 +1,4 @@
-"""Free storage in "What fills my drive", and look at and hide the photos of "On this day", in a real browser."""
+"""Test freeing up storage in "What fills my drive", and viewing and hiding "On this day" photos, in a real browser."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support import media_files
 
 pytestmark = pytest.mark.slow
 
-TINY = media_files.jpeg(None, size=(64, 48))  # without a date, so that its name gives one
+TINY = media_files.jpeg(None, size=(64, 48))  # has no date, so the date comes from the file name
 
 
 def box(tab, path):
@@ -47,7 +47,7 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
     expect(box(phone, "a.txt")).to_be_disabled()
     phone.is_accessible()
 
-    # The selection is still there after a look at a file.
+    # The selection is kept after previewing a file.
     phone.press("View {name}", "link", name="b.txt")
     phone.press("Back to folder", "link")
     expect(box(phone, "b.txt")).to_be_checked()
@@ -74,12 +74,12 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
 
 
 def test_this_day_is_that_of_the_phones_zone_and_a_hidden_day_is_hidden_on_every_device(visit, user):
-    # This zone has another date than UTC, and its midnight is at least an hour away.
+    # Pick a time zone where the date differs from UTC and midnight is at least an hour away.
     now = datetime.now(UTC)
     offset_h = -12 if now.hour < 11 else 14
     today = now.astimezone(timezone(timedelta(hours=offset_h))).date()
     zone = f"Etc/GMT{-offset_h:+}"
-    # Leap years have every day.
+    # Use leap years, so that today's date always exists.
     for year in (2020, 2016):
         for second in range(4):
             user.upload(f"IMG_{year}{today:%m%d}_12000{second}.jpg", TINY)

@@ -1,4 +1,4 @@
-"""Edit texts in a real browser. Neither one's own text nor that of somebody else is lost."""
+"""Test editing text files in a real browser. Neither the user's changes nor anyone else's may be lost."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from support.clients.file_transfers import someone
 
 pytestmark = pytest.mark.slow
 
-# Reading after the last write waits for it, because transactions run in order.
+# Transactions run in order, so this read waits for the last write.
 KEPT_TEXTS = """() => new Promise((done) => indexedDB.open("cloudgrpc-drafts").onsuccess = ({target}) =>
     target.result.transaction("drafts").objectStore("drafts").getAll().onsuccess = ({target}) =>
         done(target.result.map(({text}) => text)))"""

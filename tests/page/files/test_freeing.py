@@ -1,4 +1,4 @@
-"""Free storage and restore the trash in the page."""
+"""Test freeing up storage and restoring from the trash in the web app."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ def test_an_undo_that_fails_after_its_dialog_was_closed_is_reported(visit, user)
     tab.press("Rewind to this point")
     sees_only_the_failure(tab)
     assert user.names() == []
-    # Somebody who is typing at that moment must not dismiss the dialog.
+    # A user who happens to be typing mustn't dismiss the dialog by accident.
     tab.page.keyboard.type("my notes")
     sees_only_the_failure(tab)
 
@@ -168,7 +168,7 @@ def test_the_trash_lists_what_a_rewind_has_put_there_when_the_line_returns(visit
         route.abort()
 
     tab.page.route(REWIND_CALL, lose_the_line)
-    # The page asks for the used storage after it has given up reading the trash.
+    # The web app requests the storage usage once it has given up loading the trash.
     with tab.page.expect_request("**/*StorageService/GetStorageInfo"):
         tab.press("Move {n} files to trash", n=2)
     tab.press("Close")
@@ -282,11 +282,11 @@ def test_a_person_with_a_full_drive_learns_what_fills_it_and_makes_room(visit, u
     tab.press("Delete permanently")
     user.cluster.wait(lambda: versions_of(user, "plan.txt") == 1)
     assert trash(user) == ["/old.txt"]
-    # The page reads two new figures. Each would move the checkbox or clear it during the click.
+    # Wait for the web app to load two new figures. Either could move or clear the checkbox during the click.
     expect(tab.page.locator(".figure b")).to_contain_text("800")
     expect(tab.page.get_by_role("button", name=tab.say("Delete previous versions"))).to_have_count(0)
     tab.field("Free up space automatically").check()
-    user.cluster.wait(lambda: "new.txt" in user.names())  # the waiting upload continues
+    user.cluster.wait(lambda: "new.txt" in user.names())  # the waiting upload resumes
     assert trash(user) == []
     tab.page.reload()
     expect(tab.field("Free up space automatically")).to_be_checked()

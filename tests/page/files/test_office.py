@@ -1,6 +1,6 @@
-"""Read Word, Excel and PowerPoint files in a real browser.
+"""Test previewing Word, Excel and PowerPoint files in a real browser.
 
-LibreOffice 7.4 made the files in `office`, and msoffcrypto-tool gave one a password.
+The files in `office` were created with LibreOffice 7.4. One was then password-protected with msoffcrypto-tool.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def made(name):
 
 
 def changed(file, part, change):
-    """Return a file, given by its name or its bytes, with another text in one of its parts."""
+    """Return a copy of an Office file (a name or bytes) with `change` applied to the text of one part."""
     result, data = io.BytesIO(), made(file) if isinstance(file, str) else file
     with zipfile.ZipFile(io.BytesIO(data)) as old, zipfile.ZipFile(result, "w", zipfile.ZIP_DEFLATED) as new:
         for path in {*old.namelist(), part}:
@@ -183,7 +183,7 @@ def test_an_exercise_keeps_its_numbers_and_fields_and_marks_its_equations(visit,
 
 
 def letter(body, **additions):
-    """Return the letter with another body, and with more elements at the end of other parts."""
+    """Return the sample letter with a new body, and with extra elements appended to other parts."""
     data = changed(
         "letter.docx", "word/document.xml", lambda xml: re.sub("(?s)(?<=<w:body>).*(?=</w:body>)", body, xml)
     )

@@ -1,4 +1,4 @@
-"""A student's story in Firefox and in WebKit, the engine of Safari."""
+"""Scenario: a student uses the web app in Firefox and in WebKit, Safari's engine."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ endstream endobj
 trailer<</Root 1 0 R>>
 """
 MAGENTA = (255, 0, 255)
-# The page's own dialog would wait for a person.
+# The real file picker would wait for user input.
 KEEP_DIALOG_CLOSED = "HTMLInputElement.prototype.click = function () { this.hidden = false; };"
 IS_DRAWN = "return document.querySelector(arguments[0])?.getBBox().width > 0"
 

@@ -1,4 +1,4 @@
-"""Look at files and their versions in a real browser. Nothing in them runs."""
+"""Test previewing files and their versions in a real browser. Scripts in files must never run."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ PDF = b"""%PDF-1.4
 3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 200 200]>>endobj
 trailer<</Root 1 0 R>>
 """
-# Return a picture or a short video of faint noise as a data URL. Noise keeps the file larger than its thumbnail.
+# A script that returns an image or short video of faint noise as a data URL. The noise keeps the file larger than its
+# thumbnail.
 RECORD = """async (type) => {
     const canvas = Object.assign(document.createElement("canvas"), {width: 640, height: 480});
     const noise = () => new Uint8ClampedArray(640 * 480 * 4).map((_, at) => at % 4 < 3 ? 99 + Math.random() * 24 : 255);

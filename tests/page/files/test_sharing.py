@@ -1,4 +1,4 @@
-"""Two people and a stranger share files in real browsers."""
+"""Test sharing files between two users and a visitor in real browsers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_a_share_reaches_another_user_and_a_link_a_stranger_until_it_ends(visit,
     alice.field("Password").click()
     alice.page.keyboard.type("ndop")
     alice.is_accessible()
-    alice.keys("Escape")  # saves the password, too
+    alice.keys("Escape")  # also saves the password
     calm.wait(lambda: user.links()[0].has_password)
     assert user.links()[0].until.startswith("2099-01-17T17:30")
 
@@ -58,7 +58,7 @@ def test_a_share_reaches_another_user_and_a_link_a_stranger_until_it_ends(visit,
 
     bobs = visit(bob, box)
     bobs.is_accessible()
-    # The answer to Bob's first try is lost.
+    # Drop the response to Bob's first attempt.
     bobs.page.route("**/*request_id=*", lambda route: (route.fetch(), route.abort()), times=1)
     stranger.page.goto(box)
     for tab, sender in ((stranger, "Jean"), (bobs, "Bob")):

@@ -1,4 +1,4 @@
-"""A class and an office each work in one folder, in real browsers."""
+"""Test a class and an office each collaborating in a shared folder, in real browsers."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     teacher.sees("Shared with {n} people.", n=40)
     teacher.sees("These entries weren't recognised, so they've been left for you to correct: {text}", text="carl@gmail")
     expect(teacher.field("Email addresses")).to_have_value("carl@gmail")
-    assert len(calm.rows(f"SELECT email FROM notice WHERE line = '{user.email}'")) == 5  # the account is young
+    assert len(calm.rows(f"SELECT email FROM notice WHERE line = '{user.email}'")) == 5  # the account is new
     teacher.press("Create invitation link")
     invitation = teacher.field("Invitation link").input_value()
     teacher.is_accessible()
 
-    # The page that was open all the time shows the share.
+    # The share appears on the page that has been open all along.
     student.sees("View requests")
     pupil.answer(user.email)
     received = student.page.get_by_role("region", name=student.say("Shared with you"))
@@ -70,7 +70,7 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     teacher.sees("Create invitation link")
     visit(someone(calm), invitation, *how).sees("This invitation is no longer valid")
 
-    # The teacher sends what her address bar shows. The student has an own folder "School".
+    # The teacher sends the URL from the address bar. The student has their own folder called "School".
     teacher.page.goto("/files/School/Maths/Week 1")
     expect(teacher.page).to_have_url(re.compile(week))
     student.page.goto(teacher.page.url)

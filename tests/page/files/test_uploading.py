@@ -1,4 +1,4 @@
-"""Give files to the page in every way, and disturb their uploads."""
+"""Test every way of uploading files in the web app, and interrupting uploads."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def line(calm):
 
 @pytest.fixture
 def halfway(visit, user, line, film):
-    """A tab whose line has stopped in the film's third chunk."""
+    """A tab whose connection has stalled while uploading the film's third chunk."""
     tab = visit(user, base_url=f"http://{line.address}")
     line.up.hold_after(2 * CHUNK + MIB)
     tab.give(film)
@@ -163,7 +163,7 @@ def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, use
     (tmp_path / "new").write_bytes(content(2 * MIB))
     tab = visit(user, "/", "desktop", "fr")
     tab.give(tmp_path / "new")
-    tab.sees("Not enough storage")  # a third is free, so it is not called full
+    tab.sees("Not enough storage")  # a third is still free, so the message doesn't say "full"
     tab.press("Trash", "link")
     tab.press("Empty trash")
     tab.sees("This can't be undone.")

@@ -1,4 +1,7 @@
-"""Buy storage in the page: each of the sandbox's numbers, through lost lines and killed gateways, exactly once."""
+"""Tests for buying storage in the web app.
+Each sandbox number must get exactly one collect request, even if the web app's request is lost or the gateway is
+killed.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,7 @@ UNCLEAR = "We don't know yet if your payment went through"
 TO_CHECK = "This payment needs to be checked"
 NOT_PAID = "Payment not completed"
 PAID = "You now have 1.24 GB"
-# The headings that may follow the order, in this sequence. The last one must come.
+# The headings that may appear after ordering, in order, for each sandbox number. Only the last heading is required.
 STORIES = {
     **dict.fromkeys(PLAYS, (CONFIRM, PAID)),
     **dict.fromkeys((16, 18, 22), (UNCLEAR, CONFIRM, PAID)),
@@ -95,11 +98,11 @@ def lost_request(tab, phone):
 
 
 def killed_gateway(tab, phone):
-    """The gateway carries out the order, and dies before its answer arrives."""
+    """Pay, and kill the gateway after it processes the order but before its response arrives."""
 
     def lose_answer(route):
         answer = route.fetch().json()
-        if phone.endswith("01"):  # once it has ended, only the request's ID prevents a second payment
+        if phone.endswith("01"):  # once the payment completes, only the request ID prevents a second one
             state = f"SELECT state FROM payment WHERE payment_id = '{answer['paymentId']}'"
             tab.cluster.wait(lambda: tab.cluster.rows(state)[0][0] == "completed")
         tab.cluster.kill_gateway()
@@ -191,7 +194,8 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     for fact in (buyer.email, payment_id(tab), "10 FCFA", "Orange Money", "Reçu", "simulés"):
         expect(tab.page.locator("main")).to_contain_text(fact, use_inner_text=True)
     expect(tab.page.get_by_role("button")).to_have_count(0)
-    assert tab.page.evaluate("getComputedStyle(document.body).color") == "rgb(24, 33, 47)"  # dark ink, also at night
+    # dark text, even in dark mode
+    assert tab.page.evaluate("getComputedStyle(document.body).color") == "rgb(24, 33, 47)"
     refund = pb.RefundPaymentRequest(admin_key=admin_key(shop), payment_id=payment_id(tab), reason="<b>Erreur</b>")
     shop.admin.RefundPayment(refund, timeout=CALL_S)
     tab.page.reload()
@@ -260,7 +264,7 @@ def test_an_order_that_joined_the_payment_of_another_device_is_found_later(visit
         assert route.fetch().json()["paymentId"] == first.payment_id
         campay.sandbox.settle(first.transaction_ref, "SUCCESSFUL")
         shop.wait(lambda: buyer.payment(first.payment_id).status == "completed")
-        tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))  # too late to repeat the order
+        tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))  # too late to retry the order
         route.abort()
 
     tab.page.route(BEGIN, join_and_lose_answer, times=1)

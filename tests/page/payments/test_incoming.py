@@ -1,4 +1,7 @@
-"""A seller's evening in the console, on a phone: her forwarder, a payer without an ID, a locked PDF and a reversal."""
+"""Tests for handling incoming payments in the admin console on a phone.
+
+They cover an SMS forwarder, a payer without a transaction ID, a password-protected PDF and a reversal.
+"""
 
 import json
 from datetime import UTC, datetime, timedelta
@@ -26,7 +29,7 @@ def open_shop(make_cluster, country, currency):
 
 
 def claim(drive, email, text, payer=""):
-    """Let a new customer order and claim. Return a function that reads her payment."""
+    """Place and claim an order as a new customer. Return a function that fetches the payment."""
     buyer = drive.enroll(email)
     shelf = drive.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=buyer.token))
     way = {"provider": "transfer", "place_id": shelf.places[0].place_id, "currency": shelf.currency}

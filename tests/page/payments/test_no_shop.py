@@ -1,4 +1,4 @@
-"""No screen of a drive that sells nothing speaks of buying, and its operator gives storage."""
+"""Tests for a server that doesn't sell storage: no screen mentions buying, and the admin grants storage."""
 
 import pytest
 from playwright.sync_api import expect
@@ -15,9 +15,9 @@ WITH_LIVE_EVENTS = ("/admin/", "/admin/events")
 
 
 def check_words(tab):
-    """Read the whole page once it has loaded, also what is folded away or meant for a wider screen."""
+    """Check that the loaded page doesn't mention buying, even in collapsed or wide-screen-only parts."""
     expect(tab.page.locator("h1").first).to_be_attached()
-    # The network of a page with live events is never idle.
+    # A page with live events never reaches network idle.
     if tab.page.url.endswith(WITH_LIVE_EVENTS):
         tab.page.get_by_text("node1").last.wait_for(state="attached")
     else:
@@ -34,7 +34,7 @@ def test_a_full_drive_sends_its_owner_to_the_operator_who_raises_the_quota(make_
     link = ada.link(ada.upload("notes.txt", bytes(1000)).file_id)
     (tmp_path / "photo").write_bytes(bytes(5000))
 
-    # Every sentence has both languages, so the French page stands for the English one.
+    # Every message exists in both languages, so checking the French pages also covers the English ones.
     stranger = visit(drive, "/signin", "phone", "fr")
     check_words(stranger)
     stranger.page.goto(link.url)

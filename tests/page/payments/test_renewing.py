@@ -1,4 +1,4 @@
-"""A year of storage with a duration passes in the page, in French and on a phone."""
+"""Tests for a year of time-limited storage plans in the web app, in French and on a phone."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
         return tab.page.evaluate(FRENCH_DAY, (start + timedelta(days=number)).isoformat())
 
     def turn_to(number, until):
-        """Turn the clock, wait until the plan meets a condition, and come back as the customer."""
+        """Set the clock to day `number`, wait until the plan matches `until`, and sign in again."""
         shop.set_wrong_clock(timedelta(days=number))
         shop.wait(lambda: not admin_json(shop, "clock")["confirmed"])
         admin(shop, "clock", "--confirm", "--force", "--yes")
@@ -85,7 +85,7 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     tab.sees("Your {size} of storage expires on {day}.", size="10 Mo", day=day(30))
     tab.page.goto("/buy/large")
     tab.sees("This includes {n} extra days as credit for the time left on your current plan.", n=2)
-    tab.page.goto("/buy?renew=1")  # the link of the mail
+    tab.page.goto("/buy?renew=1")  # the link in the email
     tab.sees("This will extend your current plan until {until}.", until=day(60))
     tab.is_accessible()
     pay("11 Mo")

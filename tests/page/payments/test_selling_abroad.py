@@ -1,4 +1,4 @@
-"""Sell in Kenya and in Senegal, on phones, with nothing but the operator's own number and her statement."""
+"""Tests for selling in Kenya and Senegal on phones, using only the admin's own payment number and statement."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
-# Senegal's franc is "F CFA", with a space. Only Cameroon's is "FCFA".
+# Senegal's franc is written "F CFA", with a space. Only Cameroon's is "FCFA".
 OF_CAMEROON = re.compile(r"XAF|FCFA|MTN|MoMo|Campay|\+?\b237\b|Cameroo?u?n|\.cm\b")
 FREE_BYTES = 1024 * MIB
 
-# The page may show something only for a moment, or only in an attribute, so every change of it is recorded.
+# Text may appear only briefly or only in an attribute, so record every change to the page.
 RECORD_TEXTS = """new MutationObserver(() => {
     const hints = [...document.querySelectorAll("[placeholder], [aria-label]")]
         .map((one) => `${one.placeholder ?? ""} ${one.ariaLabel ?? ""}`);
@@ -29,7 +29,7 @@ RECORD_TEXTS = """new MutationObserver(() => {
 RECORD_OPENED = "window.open = (url) => { window.openedUrl = url; return {}; }"
 
 MPESA_SMS = "TLA4K7Q2XM Confirmed. Ksh100.00 paid to WANJIRU DRIVE. on 28/12/26 at 9:12 AM. Balance is Ksh40.00."
-# An older row would not match the order.
+# Statement rows need today's date, because an older row wouldn't match the order.
 TODAY = datetime.now(UTC)
 MPESA_STATEMENT = f"""\
 Receipt No.\tCompletion Time\tDetails\tTransaction Status\tPaid In\tWithdrawn\tBalance
@@ -45,7 +45,7 @@ Horodatage;Identifiant de transaction;Type de transaction;Montant net;Montant br
 
 @pytest.fixture
 def open_drive(make_cluster):
-    """A function that opens a drive which sells one tier, for money that is sent to one place."""
+    """A function that starts a cluster with one tier for sale and one payment number."""
 
     def open_in(country, currency, price, place, number):
         drive = make_cluster(nodes=1, capacity_gb=500, web_port=free_port(), **CALM)
@@ -58,7 +58,7 @@ def open_drive(make_cluster):
 
 
 def customer(visit, who, path, language, texts):
-    """Open the page on a phone, and add all that it ever shows to `texts`."""
+    """Open the web app on a phone, and record all the text it ever shows in `texts`."""
     tab = visit(who, "about:blank", "phone", language)
     tab.page.expose_function("recordText", texts.add)
     tab.page.add_init_script(RECORD_TEXTS)
@@ -130,7 +130,7 @@ def test_a_customer_in_kenya_buys_a_month_by_mpesa_and_the_operator_confirms_fro
 
     stored = b"".join(path.read_bytes() for path in drive.data.glob("metadata.sqlite3*"))
     assert b"TLA4K7Q2XM" in stored
-    # The drive keeps the payer of a received payment, but not the statement.
+    # The server stores who sent an incoming payment, but not the statement itself.
     assert b"Merchant Payment from" not in stored
     assert b"AMINA OTIENO" not in drive.gateway.err.read_bytes()
 
@@ -166,7 +166,7 @@ def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_b
     link = urlsplit(message.split()[-1])
     gift_path = f"{link.path}#{link.fragment}"
 
-    # The buyer tries her own link, which must not use the gift up.
+    # Opening their own gift link must not redeem the customer's gift.
     tab.press("Use it myself", "link")
     tab.sees("Accept gift")
 

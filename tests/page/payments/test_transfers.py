@@ -1,4 +1,7 @@
-"""Sell without a provider: the buyer's page and shell, the operator's alerts, console and commands."""
+"""Tests for selling without a payment provider.
+
+They cover the customer's web app and CLI, and the admin's alerts, console and commands.
+"""
 
 import json
 
@@ -39,7 +42,7 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     console.press("Save number")
     await_alert("M-Pesa till 5123456 (Wanjiru Shop)")
 
-    # A stranger who has seen the ID claims it first, in the shell.
+    # Someone else has seen the transaction ID and claims it first, from the CLI.
     stranger = Person(cluster, tmp_path)
     stranger.is_signed_in_as(cluster.enroll("stranger@example.org"))
     ordered = stranger.here("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
@@ -93,7 +96,7 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     assert payer.quota() == quota_bytes + 1024 * MIB
     assert "already used for another purchase" in stranger.here("pay", "status")
 
-    # A script may pass the same line of the statement again.
+    # A script may submit the same statement row twice.
     again = admin_json(cluster, "payment", "confirm", "sgh7k2lm9p", "--amount", "90.00", "--yes")
     assert (again["email"], again["days"], again["receipt_number"]) == (payer.email, 27, 1)
     stranger.here("pay", "claim", "TGH8A1BC2D")

@@ -1,4 +1,4 @@
-"""A buyer returns to her order on a phone, and reports a payment for which she got no ID."""
+"""A customer returns to an unfinished order on a phone, and reports a payment that has no transaction ID."""
 
 import json
 

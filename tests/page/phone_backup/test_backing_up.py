@@ -1,4 +1,7 @@
-"""Back up a phone with the page: only what is missing, within her choices, and without a steady connection."""
+"""Tests for phone backup in the web app.
+
+A backup uploads only missing files, respects the user's settings and copes with an unreliable connection.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +24,12 @@ from support.servers.tcp_proxy import Line
 pytestmark = pytest.mark.slow
 
 TIME_NS = 1_710_523_812 * 10**9
-# A desktop's Chromium does not tell the kind of its connection.
+# Desktop Chromium doesn't report its connection type.
 MOBILE_DATA = """Object.defineProperty(navigator, "connection", {
     value: Object.assign(new EventTarget(), {type: "cellular"}),
 })"""
 ON_WIFI = "navigator.connection.type = 'wifi'; navigator.connection.dispatchEvent(new Event('change'))"
-# What Android does with the manifest's share target.
+# Simulates what Android does with the manifest's share target.
 SHARE = """async () => {
     const {share_target: target} = await (await fetch("/manifest.webmanifest")).json();
     const form = Object.assign(document.createElement("form"), target);
@@ -161,7 +164,7 @@ def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, us
     choose(phone, camera)
     says(phone, "2 photos déjà dans vos fichiers. 0 photo ajoutée.")
     phone.press("Free up my phone", "link")
-    phone.sees("Don't delete anything from this phone yet.")  # this browser cannot open the folder again
+    phone.sees("Don't delete anything from this phone yet.")  # this browser can't reopen the folder
     phone.sees("We can't guarantee that it's safe to delete photos from your phone.")
     with phone.page.expect_file_chooser() as chooser:
         phone.press("Scan {folder}", folder="Camera")
@@ -230,7 +233,8 @@ def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_lin
 def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
     user.upload("IMG.jpg", jpeg())
     is_dated = f"SELECT 1 FROM media WHERE account_id = '{user.user_id}' AND is_dated"
-    user.cluster.wait(lambda: user.cluster.rows(is_dated))  # or the line may drop while it moves to its month
+    # otherwise the connection may drop while the photo moves to its month
+    user.cluster.wait(lambda: user.cluster.rows(is_dated))
     is_drawn = "() => document.querySelector('[data-id] img')?.naturalWidth"
     phone.page.goto("/photos")
     phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the thumbnail")

@@ -1,4 +1,7 @@
-"""Her first backup: 1,500 photos, a closed tab, and a quota that fills midway. Then she frees her phone."""
+"""Scenario test for a first backup: 1,500 photos, a closed tab, and a quota that runs out halfway.
+
+The user then frees up space on the phone.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +21,10 @@ from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
-HALF_S = 600  # for sending half of them on a busy machine
-# Without a date in its tags, each photo has the day in its name.
+HALF_S = 600  # time allowed to upload half the photos on a busy machine
+# This photo has no date in its metadata, so each copy is dated by its file name.
 PHOTO = jpeg(None, size=(64, 48))
-# No test can press in the system's dialog. It answers with a real folder of the browser's own file system.
+# Tests can't use the system's folder picker, so this stub returns a real folder from the browser's own file system.
 PICKER = """window.showDirectoryPicker = async () =>
     (await navigator.storage.getDirectory()).getDirectoryHandle("Camera", {create: true})"""
 TAKE = """async ([photo, paddings]) => {
@@ -49,12 +52,12 @@ def says(her, text):
 
 
 def await_comparison(her, result):
-    """Wait until the page has compared the folder with the drive, which takes longer with each photo."""
+    """Wait until the web app has compared the folder with the drive. More photos take longer."""
     expect(her.page.locator(result).first).to_be_visible(timeout=HALF_S * 1000)
 
 
 def stored(user):
-    """Return the name and size of each file in her drive."""
+    """Return the name and size of each file in the user's drive."""
     query = "SELECT name, size_bytes FROM entry JOIN version USING (version_id) WHERE account_id = '{}'"
     return sorted(user.cluster.rows(query.format(user.user_id)))
 
@@ -96,7 +99,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her.press("Back up")
     says(her, "Internet utilisé")
     expect(her.page.locator(".going img")).to_have_js_property("naturalWidth", 64)
-    expect(her.page.locator(".queue li:not(.rest)")).to_have_count(0)  # nothing is drawn for the hidden list
+    expect(her.page.locator(".queue li:not(.rest)")).to_have_count(0)  # the hidden list isn't rendered
     her.press("Pause")
     her.sees("Paused")
     her.is_accessible()
@@ -116,7 +119,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     shop.wait(lambda: her.page.wait_for_timeout(1000) or len(stored(user)) == count, HALF_S, "all photos")
     shop.wait(lambda: her.page.evaluate("localStorage['last-backup']"), what="the end of the backup")
     assert stored(user) == sorted((name, len(PHOTO) + padding) for name, padding in photos.items())
-    assert len(uploads) < count + 20  # a full drive has not refused each photo by itself
+    assert len(uploads) < count + 20  # the full drive didn't have to reject every photo separately
     her.page.goto("/photos")
     says(her, "Dernière sauvegarde : Aujourd\u2019hui")
 
@@ -140,7 +143,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     await_comparison(her, VERDICT)
     her.sees(
         "Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="19 mai 2024"
-    )  # before the others
+    )  # the day before the files in `OTHERS`
     her.is_accessible()
     user.delete(user.resolve("/Photos/Camera/IMG_20240313_0012.jpg").file.file_id)
     her.page.reload()

@@ -1,4 +1,7 @@
-"""Her first month, on a slow phone and in French: she leaves Google Photos, backs up two folders, and frees storage."""
+"""Scenario test for a user's first month, on a slow phone and in French.
+
+The user moves from Google Photos, backs up two folders and frees up space.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ pytestmark = pytest.mark.slow
 
 CAMERA = "DCIM/Camera"
 WHATSAPP = "WhatsApp Images"
-# Google writes no-break spaces into these names.
+# Google uses non-breaking spaces in these names.
 EXPORT = "Takeout/Google\u00a0Photos"
 YEAR = f"{EXPORT}/Photos de\u00a02019"
 BRIDE, CAKE, CAKE_WITH_EFFECT, RIVER, BLURRED, UNDATED = (jpeg(None, size=(64, 48), seed=100 + n) for n in range(6))
@@ -33,14 +36,14 @@ def side_file(month, **more):
 
 
 def takeout(on_phone):
-    """Return the files of her export. `on_phone` is a photo that her camera has too."""
+    """Return the files of a Takeout export. `on_phone` is a photo that's also in the camera folder."""
     return {
         f"{YEAR}/mariee.jpg": BRIDE,
         f"{YEAR}/mariee.jpg.supplemental-metadata.json": side_file(2),
         f"{YEAR}/gateau.jpg": CAKE,
         f"{YEAR}/gateau-effects.jpg": CAKE_WITH_EFFECT,
         f"{YEAR}/gateau.json": side_file(3),
-        # The side file of this photo is only in its album.
+        # This photo only has a sidecar file in its album's folder.
         f"{YEAR}/fleuve.jpg": RIVER,
         f"{YEAR}/sans date.jpg": UNDATED,
         f"{YEAR}/sans date.jpg.json": b'{"photoTakenTime": [',
@@ -68,7 +71,7 @@ def timeline(user):
 
 
 def albums(user):
-    """Return the contents of each album's photos by its name."""
+    """Return a mapping from each album's name to the contents of its photos."""
     found = {}
     for album in user.albums():
         opened = user.cluster.sharing.OpenAlbum(pb.OpenAlbumRequest(session_token=user.token, album_id=album.album_id))
@@ -90,7 +93,7 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     her.sees("Welcome")
     assert sum(page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)")) < 80_000
 
-    # On her first visit she backs up the camera, and looks at the app.
+    # First visit: the user backs up the camera folder and reads about the app.
     beach = phone.take(CAMERA, date(2024, 3, 10))
     phone.pick("DCIM")
     her.press("Back up this phone", "link")
@@ -100,7 +103,8 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     her.press("Or get the app to back up automatically.", "link")
     says(her, "sans les vérifications de", "que lorsque vous l\u2019ouvrez")
 
-    # She gives her export like any folder. An album of hers has the name of one of Google's, and a link.
+    # The user uploads the export like any other folder. They already have an album with a link, and it has the same
+    # name as one in the export.
     export = takeout(phone.photos[beach].content)
     for path, content in export.items():
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
@@ -141,7 +145,7 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     says(her, "0 photo ajoutée, 2 albums.")
     assert (albums(user), user.storage().used_bytes) == (imported, used_bytes)
 
-    # On her next visit she adds WhatsApp's folder, which also has a photo of the camera.
+    # Second visit: the user adds the WhatsApp folder, which includes a duplicate of a camera photo.
     phone.receive(WHATSAPP, date(2024, 3, 12))
     phone.write({f"{WHATSAPP}/IMG-20240311-WA0001.jpg": phone.photos[beach].content})
     phone.pick(WHATSAPP)
@@ -151,7 +155,7 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     her.press("Back up")
     says(her, "1 photo déjà dans vos fichiers. 1 photo ajoutée.")
 
-    # On the visit after that, the page has noticed the new photos of both.
+    # Third visit: the web app has detected the new photos in both folders.
     phone.take(CAMERA, date(2024, 3, 20))
     phone.receive(WHATSAPP, date(2024, 3, 21))
     page.goto("/photos")
@@ -162,7 +166,7 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     her.sees("Back up new photos")
     wanted = [photo.content for photo in phone.photos.values()]
 
-    # An old picture that she does not want holds the day back, until she says so.
+    # An old photo that isn't backed up holds back the safe-to-delete date until the user marks it as unwanted.
     back_up_later(cluster)
     phone.copy_old(WHATSAPP, date(2019, 6, 1))
     her.press("Free up my phone", "link")

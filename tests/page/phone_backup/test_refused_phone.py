@@ -1,4 +1,7 @@
-"""A phone whose drive is full: what its owner reads in the mail, the page and the shell, and the way out."""
+"""Tests for backing up a phone to a full drive.
+
+They cover what the owner sees by email, in the web app and in the CLI, and how they can fix it.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
         assert "enough for all your files" in phone("PUT", "/IMG_2.jpg", 507, bytes(90)).text
     Parts(phone).begin("/VID_3.mp4").put(1, bytes(300), 507)
     phone("PUT", "/a\x01.jpg", 400, b"x")
-    # A mail that a crash interrupts is repeated only after a minute, so the crash comes after it.
+    # An email that's interrupted by a crash is only retried after a minute, so wait for it before crashing.
     cluster.wait(lambda: "Faire de la place automatiquement" in cluster.gateway.out.read_text(), what="the mail")
     cluster.kill_gateway()
     cluster.start_gateway()
@@ -50,7 +53,7 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
     tab.press("Free up space automatically")
     expect(tab.field("Free up space automatically")).to_be_checked()
     phone("PUT", "/IMG_2.jpg", 201, bytes(90))
-    phone("PUT", "/IMG_2.jpg", 204, iter([b"x" * 900]))  # above half the quota, and of unknown length
+    phone("PUT", "/IMG_2.jpg", 204, iter([b"x" * 900]))  # over half the quota, with no known length
     parts = Parts(phone, "again").begin("/IMG_2.jpg")
     parts.put(1, b"y" * 900)
     parts.finish("/IMG_2.jpg", 204)

@@ -1,7 +1,7 @@
-"""Whatever "Free up my phone" tells her to delete can be read back from the drive.
+"""Tests that anything "Free up my phone" says is safe to delete can be downloaded from the drive.
 
-A simulated phone and its drive are changed, and after each step the page's own words are held against the model of
-the gallery. The seeded history looks for new faults. The short ones keep known faults away.
+The tests change a simulated phone and its drive, and after each step they compare what the web app says with a model of
+the gallery. The seeded random test looks for new bugs. The short tests are regression tests.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ pytestmark = pytest.mark.slow
 
 CAMERA = "DCIM/Camera"
 WHATSAPP = "WhatsApp Images"
-# She never backs this album up.
+# An album that the user never backs up.
 DOWNLOAD = "Download"
 PROMISE = re.compile(r"Everything in (?P<albums>.+) up to (?P<day>.+) is safely backed up\.")
-# Version 0.4.0 remembered one folder in this form.
+# Saves a single remembered folder in the format that version 0.4.0 used.
 REMEMBER_AS_BEFORE = """async (entries) => {
     const record = {key: "folder", name: "DCIM", readAt: Date.now(), handle: await folderAt(["DCIM"]), entries};
     const opening = indexedDB.open("cloudgrpc-backup-folder", 1);
@@ -47,7 +47,7 @@ def march(day):
 
 
 class Owner:
-    """A person with a phone and a drive, who believes the page."""
+    """A user with a phone and a drive, who trusts what the web app says."""
 
     def __init__(self, tab, user):
         self.tab = tab
@@ -59,7 +59,7 @@ class Owner:
         self.unwanted = set()
 
     def back_up(self, new_folder=None):
-        """Send what the page finds in the folders that it knows, and then a folder that it does not know."""
+        """Back up the folders that the web app already knows, then add and back up `new_folder`, if given."""
         self.page.goto("/backup")
         if self.folders - self.locked:
             self.phone.send_offered()
@@ -83,7 +83,7 @@ class Owner:
         self.unwanted.add(self.phone.photos[path].content)
 
     def drive(self):
-        """Return the content of each file in the drive by its ID."""
+        """Return a mapping from file ID to content for every file in the drive."""
         found = {}
         folder_ids = [""]
         while folder_ids:
@@ -93,7 +93,7 @@ class Owner:
         return found
 
     def told_to_delete(self):
-        """Open "Free up my phone", check its promise, and return the paths of the wanted photos that it covers."""
+        """Open "Free up my phone", verify its promise, and return the paths of the wanted photos it covers."""
         self.page.goto("/backup/free")
         promise = PROMISE.fullmatch(self.page.locator(".verdict h2").inner_text())
         if promise is None:
@@ -116,7 +116,7 @@ class Owner:
 
 @pytest.fixture(scope="module")
 def durable(make_shared_cluster):
-    """A cluster whose files survive the loss of its server, once `back_up_later` has run."""
+    """A cluster whose files survive the loss of the server once `back_up_later` has run."""
     settings = {**CALM, "web_port": free_port(), "upkeep_backup_s": 0, "previews_background_workers": 0}
     cluster = make_shared_cluster(nodes=1, capacity_gb=500, movable=True, **settings)
     start_remote_node(cluster, "home")
@@ -126,7 +126,7 @@ def durable(make_shared_cluster):
 
 @pytest.fixture
 def her(visit, durable):
-    """An owner whose camera has photos of 10 and 20 March, which she may delete."""
+    """A phone owner with camera photos from 10 and 20 March, both safe to delete."""
     user = someone(durable)
     owner = Owner(visit(user, "about:blank", "phone", timezone_id="Africa/Douala"), user)
     for day in (10, 20):
@@ -147,7 +147,7 @@ def test_nothing_is_promised_from_an_old_list_or_over_the_quota(her):
     her.tab.press("Scan {folder}", folder="DCIM")
     her.tab.sees("Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="19 March 2024")
 
-    # She returns from her gallery to the open page.
+    # The user switches back from the gallery app to the open page.
     her.phone.edit(first)
     her.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     her.tab.sees("Don't delete anything from this phone yet.")
@@ -180,7 +180,7 @@ def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(
     her.page.get_by_role("button", name="Keep this one").tap()
     her.tab.sees("Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="14 March 2024")
 
-    # Photos reminds her only of the new photos that she wants.
+    # The reminder in Photos doesn't count new photos that are marked as unwanted.
     her.phone.take(CAMERA, march(25))
     unwanted = her.phone.take(CAMERA, march(26))
     her.told_to_delete()
@@ -217,7 +217,7 @@ def test_a_second_folder_is_remembered_beside_the_first(her):
     expect(her.page.locator(".note")).to_contain_text("isn't backed up.")
     expect(her.page.locator(".backed-up")).to_contain_text("Today")
 
-    # A week later the browser lets the page read only one of them.
+    # A week later, the browser only lets the web app read one of the two folders.
     her.page.clock.set_system_time(her.page.evaluate("Date.now() / 1000") + 7 * 86_400)
     her.set_locked("DCIM", is_locked=True)
     her.back_up()
@@ -298,7 +298,7 @@ STEP_WEIGHTS = {
 }
 
 
-# Each step checks all photos so far, so the long history takes far more than 15 times as long.
+# Each step checks all the photos so far, so the long run takes far more than 15 times as long.
 @pytest.mark.parametrize(
     "step_count",
     [

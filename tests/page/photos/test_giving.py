@@ -1,4 +1,4 @@
-"""She gives photos to a relative from her phone, in French."""
+"""Tests for sharing photos with a relative from a phone, in French."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from support.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
 
-# Other apps are out of reach, so the addresses that they would get are noted.
+# Tests can't open other apps, so record the URLs that would be passed to them.
 OTHER_APPS = """
 window.open = (url) => (window.opened = url, {});
 navigator.share = async ({ url }) => void (window.shared = url);
@@ -30,7 +30,8 @@ def test_photos_reach_a_relative_as_a_gallery_and_stay_as_an_album(visit, user, 
     with Browser(user) as browser:
         for day in range(1, 6):
             photo = user.upload(f"{day}.jpg", jpeg(f"2024:03:0{day} 12:00:00", seed=day, position=DOUALA))
-            browser.get(f"/thumbnails/{photo.file_id}").raise_for_status()  # with it, the photo has its date
+            # creating the thumbnail also sets the photo's date
+            browser.get(f"/thumbnails/{photo.file_id}").raise_for_status()
     her = visit(user, "/photos", "phone", "fr")
     her.page.evaluate(f"() => {{ {OTHER_APPS} }}")
     pick(her, "1.jpg", "2.jpg", "3.jpg")

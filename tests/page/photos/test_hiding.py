@@ -1,4 +1,7 @@
-"""On a phone, an import brings nothing private to light, and neither a second import nor a shift undoes her work."""
+"""Tests for hiding photos on a phone.
+
+An import must not expose private photos, and neither a second import nor a date shift may undo the user's work.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ def photo(seed):
 
 
 def side_file(**fields):
-    """Return a side file of 14 February 2019."""
+    """Return a sidecar file dated 14 February 2019."""
     return json.dumps({"photoTakenTime": {"timestamp": "1550145600"}, **fields}).encode()
 
 

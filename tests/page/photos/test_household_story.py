@@ -1,4 +1,7 @@
-"""Two people import, hide, share, search and tidy photos on phones, with the production defaults. She reads French."""
+"""Scenario test in which two people import, hide, share, search and tidy up photos on their phones.
+
+It uses the production defaults. Ada uses the web app in French.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ HIS_PHOTOS = ["PXL_20250614_180000.jpg", "PXL_20230105_080000.jpg"]
 
 
 def store(user, names):
-    """Store different photos in the folder Photos, and return their IDs. Their names date them."""
+    """Upload distinct photos to the Photos folder and return their IDs. They're dated by file name."""
     folder_id = user.mkdir("Photos")
     contents = [jpeg(None) + name.encode() for name in names]
     return [user.upload(*file, folder=folder_id).file_id for file in zip(names, contents, strict=True)]
@@ -35,7 +38,7 @@ def describe(user, file_id, text, *people):
 
 @contextmanager
 def within_taps(tab, max_taps):
-    """Open the start page, and count the taps that it receives. The keyboard's Enter is one too."""
+    """Open the home page and check that the block needs at most `max_taps` taps. Enter counts as a tap."""
     tab.page.goto("/")
     tab.page.evaluate("""() => {
         window.taps = 0;
@@ -137,7 +140,7 @@ def she_searches(her):
 
 def she_adds_his_photo_to_her_album(her, ada):
     used_before = ada.storage().used_bytes
-    # The second time must not make a second copy.
+    # Adding the photo again must not create a second copy.
     for _ in range(2):
         her.press("More")
         her.press("Add photos", "menuitem")

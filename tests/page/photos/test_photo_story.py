@@ -1,4 +1,7 @@
-"""A customer's photos, from her first sign-in to a relative's phone: on a small screen, in French."""
+"""Scenario test that follows a customer's photos from first sign-in to a relative's phone.
+
+It runs on a small screen, in French.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +68,7 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         for name in MARCH:
             is_drawn(her.link(name).locator("img"))
         her.link(PHOTO).tap()
-        with page.expect_response("**/SetFavourite"):  # or the deletion may overtake it
+        with page.expect_response("**/SetFavourite"):  # otherwise the delete request may arrive first
             her.press("Favourite")
         her.press("Delete")
         expect(page.get_by_alt_text(OLDER)).to_be_visible()
@@ -86,7 +89,7 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         tools = page.get_by_role("toolbar").get_by_role("button")
         expect(tools.first).to_be_visible()
         assert tools.evaluate_all("(all) => all.every((one) => one.scrollWidth <= one.clientWidth)")
-        page.evaluate("() => void (window.open = (url) => (window.opened = url, {}))")  # WhatsApp is out of reach
+        page.evaluate("() => void (window.open = (url) => (window.opened = url, {}))")  # tests can't open WhatsApp
         her.press("Share")
         her.field("Hide photo locations").uncheck()
         page.get_by_role("button", name="WhatsApp").tap()
@@ -103,8 +106,9 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         line.drop()
         page.reload()
         her.sees("Can't reach the server. What you see may be out of date.")
-        with page.expect_event("requestfailed", lambda request: "range" in request.headers):  # the viewer's last try
-            her.link(FORWARDED).tap()  # she has seen only its thumbnail
+        # the viewer's last attempt
+        with page.expect_event("requestfailed", lambda request: "range" in request.headers):
+            her.link(FORWARDED).tap()  # only its thumbnail has been loaded
         page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
         expect(page.get_by_alt_text(FORWARDED)).to_have_js_property("naturalWidth", 256)
         page.goto("/search?q=mars+2024")

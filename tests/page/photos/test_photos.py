@@ -1,4 +1,4 @@
-"""Find, look at and select photos in a real browser, mostly on a phone in French."""
+"""Tests for finding, viewing and selecting photos in a real browser, mostly on a phone in French."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from support.installed import installed
 
 pytestmark = pytest.mark.slow
 
-TINY = media_files.jpeg(None, size=(64, 48))  # without a date, so that its name gives one
+TINY = media_files.jpeg(None, size=(64, 48))  # has no date, so it's dated by file name
 
 
 def add(user, *days, each=1):
-    """Store photos of days such as "20240315", and return their names in the order of the timeline."""
+    """Upload photos for days such as "20240315", and return their names in timeline order."""
     names = [f"IMG_{day}_12{number // 60:02}{number % 60:02}.jpg" for day in days for number in range(each)]
     for start in range(0, len(names), 50):
         user.upload_small(*(small_file(name, TINY, mime_type="image/jpeg") for name in names[start : start + 50]))
@@ -30,7 +30,7 @@ def add(user, *days, each=1):
 
 @pytest.fixture(scope="module")
 def aicha(calm):
-    """A user whom no test changes: one photo in each of 30 months, and 150 on two days of March 2024."""
+    """A user with one photo in each of 30 months and 150 on two days in March 2024. No test modifies it."""
     user = someone(calm)
     add(user, *(f"{year}{month:02}10" for year in (2022, 2023, 2025) for month in range(1, 11)))
     add(user, "20240315", "20240302", each=75)
@@ -217,7 +217,7 @@ def test_favourites_and_recent_files_are_listed_and_new_photos_appear(visit, use
 
 
 def open_while_the_date_changes(visit, user, then=lambda: None):
-    """Open the photos, and move the only one back by a year between their count and their list."""
+    """Open Photos, and move the only photo back a year between the count request and the list request."""
     its = f"account_id = '{user.user_id}'"
     (photo,) = user.upload_small(small_file("IMG_20240315_120000.jpg", TINY, mime_type="image/jpeg"))
     with Browser(user) as browser:
@@ -254,7 +254,7 @@ def test_the_photos_are_not_counted_again_after_she_declined_to_sign_in(visit, u
     asked = []
     tab.page.on("request", lambda request: asked.append(request.url))
     tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
-    with tab.page.expect_response("**/manifest.webmanifest"):  # the page's own request would come first
+    with tab.page.expect_response("**/manifest.webmanifest"):  # any request from the web app would come first
         tab.page.evaluate("void fetch('/manifest.webmanifest')")
     assert not [url for url in asked if url.endswith("/ListPhotoMonths")]
 
@@ -263,7 +263,8 @@ def test_a_phone_shows_photos_high_up_with_their_days_and_the_handle_covers_noth
     tab = visit(aicha, "/photos", "phone", "fr")
     assert tab.link("IMG_20251010_120000.jpg").bounding_box()["y"] < 0.22 * 844
     expect(tab.page.get_by_text("ven. 10").first).to_be_visible()
-    tab.page.locator(".photos-head").evaluate("(head) => head.style.marginTop = '150px'")  # as below a reminder
+    # as if a reminder were shown above
+    tab.page.locator(".photos-head").evaluate("(head) => head.style.marginTop = '150px'")
     tab.page.evaluate("scrollBy(0, 1)")
     handle, timeline = tab.page.get_by_role("slider"), tab.page.locator(".timeline")
     aicha.cluster.wait(lambda: handle.bounding_box()["y"] >= timeline.bounding_box()["y"])
@@ -319,7 +320,7 @@ def test_a_live_photo_is_one_tile_whose_video_is_downloaded_renamed_and_deleted_
     with zipfile.ZipFile(tab.download(lambda: tab.press("Download"))[1]) as saved:
         assert {name.rpartition("/")[2]: saved.read(name) for name in saved.namelist()} == files
     tab.press("Share")
-    expect(tab.page.get_by_role("dialog")).to_contain_text("IMG_1.HEIC")  # alone, so an album shows it once
+    expect(tab.page.get_by_role("dialog")).to_contain_text("IMG_1.HEIC")  # without the video, so an album shows it once
     tab.page.goto("/photos")
     tab.link("IMG_1.HEIC").press("F2")
     name = tab.page.get_by_role("dialog").get_by_role("textbox")

@@ -1,4 +1,4 @@
-"""An iPhone's video and photo reach a relative whose browser reads neither, on a slow line."""
+"""Tests for sharing an iPhone photo and video over a slow connection, to a browser that supports neither format."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def line(cluster):
 
 
 def shared(user, line):
-    """Return the slow address of a link whose first member is a photo and whose second is a video."""
+    """Return the throttled URL of a link that contains a photo followed by a video."""
     photo_id = user.upload("IMG_1.HEIC", heic()).file_id
     link = user.link_several(photo_id, hide_position=True)
     user.change_album(link.album_id, added_ids=[user.upload("IMG_2.MOV", video(is_hevc=True)).file_id])
@@ -54,7 +54,7 @@ def test_a_relative_with_chromium_gets_the_photo_as_jpeg_and_the_video_once_its_
     name, saved = tab.download(lambda: tab.press("Download as JPEG", "link"))
     assert (name, is_upright(saved.read_bytes())) == ("IMG_1.jpg", True)
     tab.is_accessible()
-    with tab.page.expect_response("**/2") as opened:  # its first visitor asks for the copy
+    with tab.page.expect_response("**/2") as opened:  # the first visit requests the video copy
         tab.press("Next", "link")
     assert f'id="copy-waiting" role="status" ><p>{WAITING}' in opened.value.text()
     has_played(tab)

@@ -1,4 +1,7 @@
-"""What thumbnails cost a phone, in a real browser on plain HTTP at home, where no service worker helps."""
+"""Tests for how much data thumbnails use on a phone.
+
+They run in a real browser over plain HTTP, as on a home network, where no service worker is available.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ pytestmark = pytest.mark.slow
 
 NAME = "drive.home.arpa"
 
-# The response of such a request has come over the line, and not from the browser's cache.
+# Lists the thumbnail requests that were served over the network rather than from the browser cache.
 DOWNLOADS = """() => performance.getEntriesByType("resource")
     .filter((one) => new URL(one.name).pathname.startsWith("/thumbnails") && one.transferSize)
     .map((one) => one.name)"""
@@ -45,7 +48,10 @@ def home(make_shared_cluster):
 
 
 def add_photo(user, number):
-    """Store a photo with its thumbnail. A higher number comes first in Photos. Return the thumbnail's name."""
+    """Upload a photo, create its thumbnail and return the thumbnail's name.
+
+    Photos with a higher `number` come first in the timeline.
+    """
     file_id = user.upload(f"IMG_20240315_1200{number:02}.jpg", jpeg(None, seed=number)).file_id
     Browser(user).get(f"/thumbnails/{file_id}").raise_for_status()
     return f"{file_id}.1"
@@ -60,7 +66,7 @@ def wait_until_drawn(tab, count):
 
 
 def downloads(tab, *, min_count=0):
-    """Return the names in each request that has cost data since the page was loaded."""
+    """Return the thumbnail names in each request that has used the network since the page loaded."""
     tab.cluster.wait(lambda: len(tab.page.evaluate(DOWNLOADS)) >= min_count, what="the end of the response")
     return [set(parse_qs(urlsplit(address).query).get("id", [])) for address in tab.page.evaluate(DOWNLOADS)]
 
@@ -73,7 +79,7 @@ def test_a_screen_takes_one_request_and_each_thumbnail_costs_data_only_once(visi
     wait_until_drawn(tab, 8)
     assert downloads(tab, min_count=1) == [names]
 
-    # The new photo shifts all others.
+    # The new photo shifts the position of all the others.
     new_name = add_photo(user, 8)
     tab.page.reload()
     wait_until_drawn(tab, 9)

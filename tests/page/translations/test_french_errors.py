@@ -1,4 +1,4 @@
-"""The French sentences of the page for errors of the server."""
+"""Tests for the web app's French messages for server errors."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A phone loads only the messages that it needs, and the page works without them."""
+"""Tests that a phone loads only the translations it needs, and that the web app works without them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The messages that translators get from the page's TypeScript."""
+"""Tests for extracting translatable messages from the web app's TypeScript."""
 
 from __future__ import annotations
 

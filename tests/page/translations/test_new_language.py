@@ -1,4 +1,4 @@
-"""A language that a translator has added as a folder serves a customer completely, on a narrow phone."""
+"""Tests that a language added as a translation folder covers everything a customer sees, on a narrow phone."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ READ_TEXTS = """() => {
     return [document.title, document.body.innerText, ...labels].join("\\n");
 }"""
 
-# Addresses, identifiers and these names are the same in every language.
+# Names that are the same in every language, as are email addresses, URLs and IDs.
 NAMES = "CloudGrpc|WhatsApp|Chrome|Android|English|Français|UK|EN|FR|KES|UTC|jpg|XXXX"
-# The folder of the backup has one name, so that a change of language does not start a second one.
+# The backup folder's name isn't translated, so that switching language doesn't create a second folder.
 BACKUP_FOLDER = "“Photos”|^Photos ·"
 UNTRANSLATED = re.compile(rf"\S+@\S+|http\S+|\b[0-9a-f-]{{8,}}\b|\b({NAMES})\b|{BACKUP_FOLDER}")
 
@@ -73,7 +73,7 @@ def english_in(text):
 
 
 class Review:
-    """Collects what is wrong on each screen, and keeps a picture of it."""
+    """Collects the problems on each screen, and saves a screenshot of it."""
 
     def __init__(self, pictures):
         self.pictures = pictures
@@ -125,7 +125,7 @@ def back_up(her, review):
 
 
 def share(her, review):
-    """Share a photo with a friend and by a link, and return the link."""
+    """Share a photo with a friend, create a public link to it, and return the link."""
     her.page.goto("/recent")
     her.menu("50.jpg")
     review.screen(her, "menu")

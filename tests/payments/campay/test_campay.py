@@ -1,6 +1,6 @@
-"""Test the Campay client with the sandbox and with faulty servers.
+"""Tests for the Campay client, against the sandbox and against faulty servers.
 
-Each failure must be classified correctly as certain or unclear, and no payment may be sent twice.
+Each failure must be correctly classified as definite or unclear, and no payment may be sent twice.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ T = TypeVar("T")
 
 PHONE = "237670000001"
 TOKEN = "the-token-of-this-test"
-SOON_S = 0.4  # timeout in seconds for tests that wait for it
+SOON_S = 0.4  # for tests that wait for the timeout to expire
 TRIES = 10
 TODAY = datetime.now(UTC)
 
@@ -77,14 +77,14 @@ def empty() -> Iterator[HTTPServer]:
 
 @pytest.fixture
 def bare(empty: HTTPServer) -> HTTPServer:
-    """Return a server without any replies. The test defines them."""
+    """Return a server with no responses set up. The test defines them."""
     empty.clear()
     return empty
 
 
 @pytest.fixture
 def odd(bare: HTTPServer) -> HTTPServer:
-    """Return a server that answers only /api/token/ correctly. The test defines the other replies."""
+    """Return a server that only handles /api/token/. The test defines the other responses."""
     bare.expect_request("/api/token/").respond_with_json({"token": TOKEN, "expires_in": 3600})
     return bare
 
@@ -103,7 +103,7 @@ def settings(port: int, **changes: Any) -> Settings:
 
 
 def ask(given: Settings, question: Callable[[Campay], Awaitable[T]]) -> T:
-    """Ask one question with a new client."""
+    """Run one operation with a new client and return its result."""
 
     async def once() -> T:
         with closing(Campay(given)) as campay:
@@ -133,9 +133,9 @@ def unclear(given: Settings, **asked: Any) -> str:
 
 
 def late(given: Settings, **asked: Any) -> None:
-    """Check that a request without a reply in time is unclear.
+    """Check that a collect request that times out is reported as unclear.
 
-    Repeat it if a busy machine could not even send it in time.
+    Retry if the machine was too busy to even send the request in time.
     """
     for _ in range(TRIES):
         with suppress(MobileMoneyDown):
@@ -245,7 +245,7 @@ def test_what_campay_does_not_take_is_refused(
     assert server.sandbox.transactions == {}
 
 
-# Restart of the sandbox
+# Restarting the sandbox
 
 
 def test_a_sandbox_that_starts_again_forgets_nothing_and_goes_on(tmp_path: Path) -> None:
@@ -365,13 +365,13 @@ def test_a_token_is_renewed_before_it_ends(server: SandboxServer, monkeypatch: p
         await campay.balance()
         await campay.balance()
         now = time.monotonic
-        # Only the client's clock moves, so the sandbox still accepts the old token.
+        # Only the client's clock advances, so the sandbox still accepts the old token.
         with monkeypatch.context() as clock:
             clock.setattr(module, "time", SimpleNamespace(monotonic=lambda: now() + 290))
             await campay.balance()
 
     ask(server.settings(), later)
-    # Renewed in advance: the sandbox refused no request.
+    # The token was renewed early, so the sandbox didn't reject any requests.
     assert (server.sandbox.requests["/token/"], server.sandbox.requests["/balance/"]) == (2, 3)
 
 
@@ -412,7 +412,7 @@ def test_who_waited_for_a_token_in_vain_does_not_ask_again() -> None:
             line.accept()
 
 
-# Unexpected replies to /collect/
+# Unexpected responses to /collect/
 
 
 def test_a_collect_request_carries_amount_phone_reference_and_token(odd: HTTPServer) -> None:
@@ -520,30 +520,30 @@ def test_a_netrc_does_not_replace_our_token(odd: HTTPServer, tmp_path: Path, mon
     assert odd.log[-1][0].headers["Authorization"] == f"Token {TOKEN}"
 
 
-# Servers that are down, silent, or hang up
+# Servers that are down, don't respond or disconnect
 
 
 @contextmanager
 def silent() -> Iterator[int]:
-    """Start a server that accepts connections but never answers, and return its port."""
+    """Start a server that accepts connections but never responds, and yield its port."""
     with closing(socket.create_server((HOST, 0))) as line:
         yield line.getsockname()[1]
 
 
 @pytest.fixture
 def deaf() -> Iterator[int]:
-    """Return a port that does not even accept connections, because its queue is full."""
+    """Return a port that doesn't even accept connections, because its backlog is full."""
     with closing(socket.socket()) as full, closing(socket.socket()) as first, closing(socket.socket()) as second:
         full.bind((HOST, 0))
         full.listen(0)
-        for line in (first, second):  # the first connection fills the queue, and the second one waits forever
+        for line in (first, second):  # the first connection fills the backlog, and the second waits forever
             line.setblocking(False)
             line.connect_ex(full.getsockname())
         yield full.getsockname()[1]
 
 
 class Line:
-    """A server that answers `/token/` itself, and passes the connection of every other request to `action`."""
+    """A server that handles `/token/` itself, and passes the socket for any other request to `action`."""
 
     def __init__(self, action: Callable[[socket.socket], None]) -> None:
         self.requests = 0
@@ -578,7 +578,7 @@ class Line:
 
 
 def request_on(line: socket.socket) -> bytes:
-    """Read a whole request and return its headers. Closing a connection with unread data would reset it."""
+    """Read a full request and return its headers. Closing a connection with unread data would reset it."""
     told = b""
     while b"\r\n\r\n" not in told:
         piece = line.recv(65536)
@@ -624,7 +624,7 @@ def trickle_body(line: socket.socket) -> None:
 
 
 def trickle(line: socket.socket, head: bytes) -> None:
-    """Send one byte at a time, so that the socket's own timeout never ends the call."""
+    """Send one byte at a time, so that the socket's own timeout never fires."""
     with suppress(OSError):  # the client closes the connection
         line.sendall(head)
         while True:
@@ -634,7 +634,7 @@ def trickle(line: socket.socket, head: bytes) -> None:
 
 def say_nothing(line: socket.socket) -> None:
     with suppress(OSError):
-        line.recv(1)  # until the client closes the connection
+        line.recv(1)  # blocks until the client closes the connection
 
 
 @pytest.mark.parametrize("action", [trickle_head, trickle_body, say_nothing])
@@ -653,7 +653,7 @@ def test_nobody_there_means_surely_nothing_was_charged(deaf: int) -> None:
 
 
 def test_who_is_gone_between_token_and_collect_was_asked_nothing() -> None:
-    """The server stops after it issued a token. Nothing was collected, so the failure is certain."""
+    """The server stops after issuing a token. Nothing was collected, so the failure is definite."""
 
     async def in_between(campay: Campay) -> None:
         await campay.balance()
@@ -717,12 +717,12 @@ def test_certificates_that_cannot_be_read_are_told_at_the_start(tmp_path: Path) 
         Campay(settings(1, ca_file=str(tmp_path / "missing.pem")))
 
 
-# Cancelled calls, closing and queueing
+# Cancellation, closing and queueing
 
 
 @contextmanager
 def busy(turns: module.CallThreads) -> Iterator[None]:
-    """Keep all threads of this queue busy."""
+    """Keep every thread in the pool busy."""
     free = threading.Event()
     for _ in range(module.THREADS):
         turns._threads.submit(free.wait)
@@ -746,7 +746,7 @@ def test_what_was_asked_for_is_done_though_its_caller_leaves(server: SandboxServ
     assert server.sandbox.requests["/collect/"] == 1
 
 
-@pytest.mark.timeout(50)  # below the requests' own timeout
+@pytest.mark.timeout(50)  # shorter than the requests' own timeout
 def test_closing_the_client_ends_its_running_requests() -> None:
     begun = threading.Event()
 

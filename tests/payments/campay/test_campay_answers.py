@@ -1,4 +1,4 @@
-"""Reading answers of the payment provider Campay in any shape: amounts, refusals, messages and histories."""
+"""Tests for parsing Campay responses of any shape: amounts, rejections, messages and transaction histories."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test `cloudgrpc pay sandbox` as a process: its output must contain everything that is needed to use it."""
+"""Tests for `cloudgrpc pay sandbox` as a process. Its output must contain everything needed to use it."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Role(Program):
         return wait_until(lambda: re.search(pattern, self.out.read_text()), pattern, describe=self.tail)
 
     def settings(self) -> Settings:
-        """Read the settings from the output, as a user copies them from the screen."""
+        """Read the settings from the output, as a user would copy them from the screen."""
         self.says("WEBHOOK_KEY=.+\n")
         told = dict(re.findall(r"^  (\w+)=(\S+)$", self.out.read_text(), re.MULTILINE))
         return Settings(
@@ -53,7 +53,7 @@ def role(tmp_path: Path) -> Iterator[Role]:
 
 def test_what_the_screen_says_is_enough_to_collect_and_a_restart_keeps_it(role: Role, tmp_path: Path) -> None:
     async def collect(campay: Campay) -> str:
-        with pytest.raises(Unclear):  # this number makes the sandbox close the connection without a reply
+        with pytest.raises(Unclear):  # this number makes the sandbox disconnect without responding
             await campay.collect("p-22", 10, "237690000022", "Starter")
         return (await campay.collect("p-1", 10, "237670000001", "Starter")).reference
 

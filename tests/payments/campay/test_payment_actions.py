@@ -1,4 +1,7 @@
-"""Buying storage from the payment sandbox, on both engines: what buyers and operators can rely on, case by case."""
+"""Tests for buying storage through the payment sandbox, on both database engines.
+
+Each test covers one guarantee to customers or admins.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +71,7 @@ NO_MONEY, OTHER_AMOUNT = "237670000020", "237670000021"
 
 
 class Buying:
-    """A buyer, with short methods for purchases and for what became of them."""
+    """A customer, with helper methods for making purchases and checking their outcome."""
 
     def __init__(self, database: Meta, campay: SandboxServer) -> None:
         self.database, self.campay = database, campay
@@ -110,7 +113,7 @@ class Buying:
 
 @pytest.fixture(scope="module")
 def shared_campay() -> Iterator[SandboxServer]:
-    """Start one sandbox for all tests, since stopping it takes longer than most of them."""
+    """Start one sandbox for all tests, because stopping it takes longer than most of the tests."""
     with SandboxServer() as server:
         yield server
 
@@ -196,7 +199,7 @@ def test_an_unclear_payment_is_sought_on_its_own_day_and_only_hourly_on_the_days
 
     buying.buy(NOTHING_MADE)
     buying.round()
-    # The hour after the payment may end on the next day.
+    # The hour after the payment may run into the next day.
     assert requests_of_a_round() in {1, 2}
     buying.pass_by(HOUR)
     assert requests_of_a_round() > 2
@@ -379,7 +382,7 @@ def test_tiers_may_change_without_touching_what_was_bought(buying: Buying) -> No
         buying.buy(WAITING, TIER)
 
 
-# Operators
+# Admin actions
 
 
 def test_a_refund_takes_the_storage_back_and_deletes_nothing(buying: Buying) -> None:
@@ -420,7 +423,7 @@ def test_an_operator_gives_a_payment_its_reference_and_no_others(buying: Buying)
 
 
 def test_one_reference_is_never_two_payments(buying: Buying) -> None:
-    """Only a fault at Campay could give two payments one reference. The money then still counts once."""
+    """Only a fault at Campay could give two payments the same reference. Even then, it's credited once."""
     first, second = buying.buy(ANSWER_LOST), buying.buy(NOTHING_MADE, "basic")
     (made,) = buying.campay.sandbox.transactions.values()
     buying.settle(first, "SUCCESSFUL")
@@ -517,7 +520,7 @@ def test_a_price_that_changed_after_it_was_agreed_to_is_not_charged(buying: Buyi
 
 
 def test_a_payment_that_nobody_sent_is_sent_when_its_buyer_asks_again(buying: Buying) -> None:
-    buying.shop.fuse.left = 1  # the gateway crashes after it has recorded the payment
+    buying.shop.fuse.left = 1  # the gateway crashes after recording the payment
     buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "one"))
     again = buying.buy(AT_ONCE, request_id="one")
     assert buying.look(again).state == "completed"

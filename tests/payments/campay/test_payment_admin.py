@@ -1,4 +1,4 @@
-"""Test how operators view and correct payments, with a real gateway and the Campay sandbox."""
+"""Tests for how admins view and correct payments, with a real gateway and the Campay sandbox."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def alice(hers: User, tmp_path: Path) -> Person:
 
 
 def bought(person: Person, phone: str, tier: str = "starter", status: str = "completed") -> str:
-    """Buy storage, wait until the payment has this status, and return its ID."""
+    """Buy storage, wait until the payment reaches `status`, and return its ID."""
     person.here("pay", "buy", "--tier", tier, "--phone", phone, "--no-wait", "--yes")
     person.cluster.wait(lambda: newest(person)["status"] == status, what=f"a payment that is {status}")
     return str(newest(person)["payment_id"])
@@ -62,7 +62,7 @@ def newest(person: Person) -> dict[str, object]:
 
 
 def admin(cluster: Cluster, *words: str, exit_code: int = Exit.OK) -> str:
-    """Run `cloudgrpc admin` in this process, which is faster than starting the program, and return its output."""
+    """Run `cloudgrpc admin` and return its output. It runs in-process, which is faster than a subprocess."""
     told = io.StringIO()
     with redirect_stdout(told), redirect_stderr(told):
         left = cli.run(["admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *words])
@@ -75,7 +75,7 @@ def shown(cluster: Cluster, *words: str) -> dict[str, list[dict[str, object]]]:
     return told
 
 
-# The key
+# The admin key
 
 
 def test_without_the_right_key_nothing_is_shown(shop: Cluster, tmp_path: Path) -> None:
@@ -108,7 +108,7 @@ def test_a_person_types_the_key_unseen(shop: Cluster, alice: Person) -> None:
     assert terminal.left() == Exit.OK
 
 
-# The view
+# Listing payments
 
 
 def test_operators_see_everybodys_payments_what_they_add_up_to_and_what_waits(alice: Person, hers: User) -> None:
@@ -218,7 +218,7 @@ def test_what_never_comes_is_ended_and_what_has_no_reference_gets_it(alice: Pers
     lost = bought(alice, NOTHING_MADE, "basic", status="processing")
     made = Transaction(
         lost, NOTHING_MADE, "MTN", 10, "", status="SUCCESSFUL", made_at=0
-    )  # too old for the history that the gateway requests
+    )  # too old to appear in the history that the gateway requests
     campay.sandbox.transactions[made.reference] = made
     told = admin(shop, "payment", "reference", lost[:12], made.reference, "--yes")
     assert f"now has the Campay reference {made.reference}." in told

@@ -1,6 +1,6 @@
-"""Kill the gateway at each step of a payment.
+"""Tests that kill the gateway at each step of a payment.
 
-Money that was paid must add its storage once, and nobody may pay twice.
+A successful payment must add its storage exactly once, and no one may be charged twice.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 LAUNCHER = FAULTS / "crash_launcher.py"
-AT_ONCE = "237670000015"  # this test number pays after 3 s, and its webhook is never called
+AT_ONCE = "237670000015"  # this test number succeeds after 3 s and never calls the webhook
 BOUGHT_BYTES = 250 << 20
-# The request was certainly not sent, so the client's retry sends it.
+# At these crash points the request definitely wasn't sent, so the client's retry sends it.
 UNCLAIMED = ["before begin 1", "after begin 1", "before mark_requested 1"]
 CLAIMED = [
     "after mark_requested 1",
     "before collect 1",
-]  # the request may have been sent, as far as the next gateway knows
+]  # as far as the restarted gateway knows, the request may have been sent
 SENT = ["after collect 1", "before collected 1", "after collected 1", "before complete 1", "after complete 1"]
 SHORT_RUN = {"after mark_requested 1", "after collect 1", "before complete 1"}
 MOMENTS = [
@@ -63,12 +63,12 @@ def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
         alice.buy(AT_ONCE, request_id="one")
     cluster.wait(lambda: not cluster.gateway.is_running, what="the gateway to be dead")
     orders.unlink()
-    # Make the next check of the payment due, and end the lease of the killed gateway.
+    # Make the payment's next check due now, and expire the killed gateway's lease.
     execute(cluster, "UPDATE payment SET look_at = 1 WHERE state = 'processing'")
     end_leases(cluster)
     cluster.start_gateway()
     again = alice.buy(AT_ONCE, request_id="one")
-    if moment in CLAIMED:  # the request was not sent, but the gateway cannot know that and must not send another one
+    if moment in CLAIMED:  # the request wasn't sent, but the gateway can't know that and must not resend it
         assert len(campay.sandbox.transactions) == 0
         assert again.payment.status == "processing"
         assert alice.quota() == before

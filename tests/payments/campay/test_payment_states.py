@@ -1,4 +1,4 @@
-"""What a record of the payment provider Campay means for a payment, and when the gateway asks Campay again."""
+"""Tests for how a Campay transaction record affects a payment, and when the gateway polls Campay again."""
 
 from __future__ import annotations
 

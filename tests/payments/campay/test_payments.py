@@ -1,4 +1,4 @@
-"""Test buying storage over gRPC, with a real gateway and the sandbox, which calls the gateway's webhook."""
+"""Test buying storage over gRPC, using a real gateway and a Campay sandbox that calls its webhook."""
 
 from __future__ import annotations
 

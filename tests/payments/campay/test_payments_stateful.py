@@ -1,8 +1,8 @@
-"""Payments with webhooks, maintenance rounds, cancellations, operators and crashes in random order.
+"""Run payments, webhooks, maintenance, cancellations, admin actions and crashes in random order.
 
-A payment grants storage at most once, and always if Campay reports that the money came. A request_id
-that was answered always leads to the same payment. While time passes, the quota is the sum of what is valid, by a
-model that shares no code with the gateway.
+A payment never grants storage more than once, and always grants it if Campay reports that the money arrived. Once a
+request_id has received a response, it always leads to the same payment. As time passes, the quota equals the sum of the
+storage that is still valid, according to a model that shares no code with the gateway.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-# Phone numbers, and how the sandbox answers a payment from each. No payment succeeds before the test says so.
+# How the sandbox responds to a payment from each phone number. No payment succeeds until the test settles it.
 PHONES = {
     "237670000090": Scenario("answers, and stays pending"),
     "237670000091": Scenario("answers 500, but it was made", reply=Reply.ERROR),
@@ -59,16 +59,16 @@ EFFECTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
 
 
 class Ledger:
-    """The model: a queue of prepaid time, whose head is used up day by day."""
+    """The reference model: a queue of prepaid periods, the first of which is used up day by day."""
 
     def __init__(self) -> None:
         self.today = 0.0
         self.paid_on: dict[str, float] = {}
 
     def valid_bytes(self, payments: list[Payment], later_days: float) -> int:
-        """Return the storage that the completed payments give. Those not seen before were paid today."""
+        """Return the storage granted by the completed payments, treating newly seen ones as paid today."""
         paid = sorted((one for one in payments if one.state == State.COMPLETED), key=lambda one: one.completed_at)
-        queue: list[list[Any]] = []  # a payment and the days that are left of it
+        queue: list[list[Any]] = []  # each item is a payment and its remaining days
         day = 0.0
         for new in (one for one in paid if one.days):
             self._use(queue, self.paid_on.setdefault(new.payment_id, self.today) - day)
@@ -99,9 +99,9 @@ class Shopping(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.campay.sandbox.transactions.clear()
-        self.database.sql("UPDATE payment SET look_at = NULL")  # only the payments of this run are checked
+        self.database.sql("UPDATE payment SET look_at = NULL")  # only check this run's payments
         self.alice = self.database.enroll()
-        self.answered: dict[str, dict[str, str]] = {}  # payment IDs by tier and request
+        self.answered: dict[str, dict[str, str]] = {}  # payment IDs by tier and request ID
         self.at_first = self.look()[0]
         self.database.sql("DELETE FROM plan")
         self.database.sql("DELETE FROM clock")
@@ -112,25 +112,25 @@ class Shopping(RuleBasedStateMachine):
         return Shop(self.database.database, self.campay.settings(), more_tiers=TIMED)
 
     def teardown(self) -> None:
-        """Check that the next rounds settle every payment, whatever happened before."""
+        """Check that the next maintenance runs settle every payment, regardless of what happened before."""
         self.everything_due()
         self.shop.run(self.shop.settling.look_due())
         self.check_every_payment_is_granted()
         self.the_laws_hold()
         self.she_renews("month", 1, None)
         self.the_laws_hold()
-        for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong end shows only when time passes it
+        for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong expiry date only shows once it has passed
             self.time_passes(days, None)
             self.the_laws_hold()
         self.shop.close()
         self.second.close()
 
-    # Reading
+    # Helpers
 
     def look(self) -> tuple[int, list[Payment], dict[str, StorageGrant]]:
         """Return Alice's quota, payments and grants.
 
-        One transaction reads them all, since this runs after every step.
+        This runs after every step, so it reads them all in a single transaction.
         """
 
         def work() -> tuple[int, list[Payment], dict[str, StorageGrant]]:
@@ -167,13 +167,13 @@ class Shopping(RuleBasedStateMachine):
             self.database.age("plan", column, int(days * DAY_US), f"{column} > 0")
 
     def paid_at_campay(self, tier: str, quantity: int) -> None:
-        """Start a payment and confirm it on the phone. No gateway knows that yet."""
+        """Start a payment and confirm it on the phone, without any gateway learning of the confirmation."""
         self.buy(tier, min(PHONES), "", None, quantity)
         for made in list(self.campay.sandbox.transactions.values())[-1:]:
             if made.status == "PENDING":
                 self.campay.sandbox.settle(made.reference, "SUCCESSFUL")
 
-    # Steps
+    # Rules
 
     @rule(tier=TIMED_TIERS, quantity=QUANTITIES, crash_at=EFFECTS)
     def she_renews(self, tier: str, quantity: int, crash_at: int | None) -> None:
@@ -231,7 +231,7 @@ class Shopping(RuleBasedStateMachine):
 
     @rule(tier=TIMED_TIERS, days=DAYS)
     def a_renewal_arrives_in_a_restored_backup(self, tier: str, days: float) -> None:
-        # This is no precondition, because races decide what was paid, and hypothesis fails if its choices depend on it.
+        # This can't be a precondition: races decide what was paid, and Hypothesis fails if its choices depend on them.
         if self.was_restored or not self.ledger.paid_on:
             return
         self.was_restored = True
@@ -341,7 +341,7 @@ class Shopping(RuleBasedStateMachine):
         quota, payments, grants = self.look()
         made = list(self.campay.sandbox.transactions.values())
         granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
-        # The test itself takes time, so an end within the next minutes may have passed.
+        # The test itself takes time, so storage that expires in the next few minutes may already have expired.
         assert quota - self.at_first in {self.ledger.valid_bytes(payments, later) for later in (0, 0.005)}
         assert {*granted} == {each.payment_id for each in payments if each.state == State.COMPLETED}
         vouchers = [each for each in payments if each.mode == "voucher"]

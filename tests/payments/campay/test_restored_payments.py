@@ -1,4 +1,4 @@
-"""After a restore, the gateway asks Campay about open payments, and rebuilds those that the backup lacks."""
+"""After a restore, the gateway asks Campay about open payments and rebuilds any that are missing from the backup."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def buy(shop: Shop, person: Caller, phone: str, tier: str, quantity: int = 1) ->
 
 
 def catch_up(meta: Meta, settings: Campay) -> None:
-    """Ask Campay about payments, as a gateway does after it has started."""
+    """Reconcile payments with Campay, as a gateway does after starting."""
     shop = Shop(meta.database, settings)
     shop.run(
         RestoredPayments(meta.database, shop.client, shop.settling, partial(asyncio.sleep, 0, result=True)).catch_up()

@@ -1,4 +1,4 @@
-"""Test the webhook with a real HTTP server: which calls it accepts and which it refuses."""
+"""Test which requests the webhook accepts and rejects, using a real HTTP server."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ OFTEN = 6_000
 
 
 class Receiver:
-    """Replaces the gateway's payments. It records each notification, and fails with `failure` if that is set."""
+    """A stub for the gateway's payment handling. Records each notification and raises `failure` if it's set."""
 
     def __init__(self) -> None:
         self.rung: list[tuple[str, str]] = []
@@ -44,7 +44,7 @@ class Receiver:
             raise self.failure
 
     async def record_webhook(self, *_: object, is_refused: bool) -> None:
-        """Keep nothing. The tests of `doctor --trial` read the records of a real gateway."""
+        """Do nothing. The `doctor --trial` tests check the records of a real gateway."""
 
 
 @pytest.fixture(scope="module")
@@ -136,7 +136,7 @@ def test_a_body_that_is_no_form_and_no_json_object_says_nothing(receiver: Receiv
 def test_a_body_past_the_limit_is_not_read_however_it_comes(receiver: Receiver, url: str) -> None:
     told = {**TOLD, "signature": signature(), "more": "x" * MAX_BYTES}
     assert in_form(url, told) == 413
-    pieces = (b"x" * 1000 for _ in range(40))  # sent in chunks, so the length is not announced
+    pieces = (b"x" * 1000 for _ in range(40))  # chunked, so there is no Content-Length
     assert requests.post(url, data=pieces, timeout=10).status_code == 413
     assert receiver.rung == []
 

@@ -1,4 +1,4 @@
-"""Each sale keeps its currency in the metadata: in totals, in receipts, and after a restore."""
+"""Test that each sale keeps its currency in the metadata: in totals, in receipts and after a restore."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Countries, currencies and phone numbers: what is proposed, what is offered, and how it is written."""
+"""Test the suggested defaults, prices on offer and formatting for countries, currencies and phone numbers."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ def test_the_terms_name_campay_only_where_it_collects(load):
 )
 def test_a_receipt_has_its_currency_in_the_readers_language(language, currency, expected):
     facts = {"number": 1, "paid_at": 0, "tier_name": "A", "bytes": 1, "from_at": 0, "until_at": 0, "seller": ""}
-    # An earlier release stored a receipt without its currency.
+    # Earlier releases stored receipts without a currency.
     facts |= {"currency": currency} if currency else {}
     line = notices.Receipt(amount_xaf=2500, **facts).line(Locale(language))
     assert line.replace("\u00a0", " ").endswith(f" · {expected}")

@@ -1,4 +1,4 @@
-"""A drive moves from Cameroon to Kenya, through `admin` and `pay`."""
+"""Test moving a server from Cameroon to Kenya, using the `admin` and `pay` commands."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     admin(drive, "price", "set", "month", "--size", "2MB", "--xaf", 90, "--days", 30, "--yes")
     assert "for 100 KES" in admin(drive, "price", "set", "month", "--price", 100, "--yes")
 
-    # A console that was opened before the change must not store its francs as shillings.
+    # An admin console opened before the change must not save its prices in francs as shillings.
     stale = pb.SiteSettings(currency="XAF", tiers=[pb.TierSetting(tier_id="a", name="A", storage_mb=1, price=500)])
     with refused("ABORTED", "currency_changed"):
         drive.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(drive), settings=stale, change=["tiers"]))
@@ -92,7 +92,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     history = pb.GetPaymentHistoryRequest(session_token=user.token)
     assert too_old in refusal_of_older_shell(drive.payments.GetPaymentHistory, history)
 
-    # She has chosen no time zone, so the reminder of her month's end gives the hour in the drive's.
+    # The user hasn't chosen a time zone, so the expiry reminder uses the server's.
     drive.change(f"UPDATE storage_grant SET granted_at = granted_at - {29 * DAY_US}")
     drive.change("UPDATE plan SET check_at = 1")
     drive.run_round("shop")
@@ -108,7 +108,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     receipts = csv.DictReader(admin(drive, "sales", "--csv").splitlines())
     assert [(row["amount"], row["currency"]) for row in receipts] == [("100", "KES"), ("500", "XAF")]
 
-    # The number that has paid a transfer gets the reminders by SMS, but only once the operator has seen the money.
+    # SMS reminders go to the number that paid for a transfer, but only after the admin has confirmed the payment.
     admin(drive, "places", "add", "M-Pesa till", "555111", "--holder", "Duka Ltd", "--yes")
     (place,) = drive.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=user.token)).places
     order = pb.InitiatePaymentRequest(
@@ -124,19 +124,19 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     *_, sale = csv.DictReader(admin(drive, "sales", "--csv").splitlines())
     assert (sale["place_name"], sale["place_number"], sale["is_gift"]) == ("M-Pesa till", "555111", "")
 
-    # A renewal goes to the place at which she has paid last.
+    # A renewal uses the payment number that the customer last paid to.
     admin(drive, "places", "add", "Airtel Money", "0733000900", "--holder", "Duka Ltd", "--yes")
     assert "to M-Pesa till 555111" in wanjiru.here("pay", "renew", "--yes", exit_code=Exit.TOO_SLOW)
     wanjiru.here("pay", "cancel", "--yes")
 
-    # With two gifts claimed, a bare correction could replace the ID of the wrong one.
+    # With two gifts claimed, a correction without --payment-id could replace the wrong gift's transaction ID.
     order.is_gift = True
     for transaction_id in ("AGH7KL9M21", "BGH7KL9M22"):
         gift_id = drive.payments.InitiatePayment(order).payment_id
         wanjiru.here("pay", "claim", transaction_id, "--payment-id", gift_id)
     assert "--payment-id" in wanjiru.here("pay", "claim", "CGH7KL9M23", exit_code=Exit.USAGE)
 
-    # An order must not send her to a number that the operator has given up.
+    # An order must not direct the customer to a payment number that the admin has removed.
     drive.payments.InitiatePayment(order)
     assert "Send exactly" in wanjiru.here("pay", "status")
     admin(drive, "places", "remove", "M-Pesa till", "--yes")

@@ -1,4 +1,4 @@
-"""Mobile numbers in every notation, and the operator that each belongs to."""
+"""Test parsing mobile numbers in different formats, and detecting their mobile network."""
 
 from __future__ import annotations
 

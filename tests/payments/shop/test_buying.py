@@ -1,4 +1,4 @@
-"""Buying storage, without a gateway: choosing a tier, naming payments, waiting, and the countdown."""
+"""Test buying storage without a gateway: choosing a tier, looking up payments, polling and the countdown."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ KNOWN = [pb.PaymentRecord(payment_id=digits * 4) for digits in ("3f9c2a17", "3f9
 
 
 class Clock:
-    """A clock that moves only while `pause` is called."""
+    """A fake clock that only advances when `pause` is called."""
 
     def __init__(self) -> None:
         self.now_s = 0.0
@@ -41,7 +41,7 @@ class Clock:
         self.now_s += seconds
 
     def poll(self, answers: list[str | CloudError], seconds: float) -> str:
-        """Poll until the payment ends or the time is up. Return its last status, or "" if none was received."""
+        """Poll until the payment finishes or time runs out. Return the last status received, or "" if none."""
         told = iter(answers)
 
         def check() -> pb.CheckPaymentStatusResponse:

@@ -1,4 +1,4 @@
-"""Tables of whose countdown runs, on which day each of its steps follows, and what its end deletes."""
+"""Test which accounts get a deletion countdown, when each step happens, and what is deleted at the end."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_only_open_accounts_that_are_over_their_quota_or_empty_and_idle_get_a_co
 
 @pytest.fixture
 def lapsed(database):
-    """An account with 130 bytes, of which 10 are in the trash, and whose quota has fallen to 100."""
+    """An account that stores 130 bytes (10 of them in the trash) and whose quota has dropped to 100."""
     person = database.enroll()
     database.run(changes.trash, person, database.put(person, "trashed", 10))
     for name, size_bytes in (("oldest", 99), ("old", 1), ("new", 1), ("newest", 19)):
@@ -74,7 +74,7 @@ def test_three_warnings_come_on_their_days_and_then_only_the_excess_is_deleted(d
         return len(database.rows("SELECT 1 FROM notice")), database.used(lapsed.account_id)[0]
 
     leave_unused(database, 31)
-    # Neither the activity nor the open payment of another account pauses the countdown.
+    # Another account's activity or open payment doesn't pause the countdown.
     begin(database, database.enroll())
     advance(database, lapsed, OVER_QUOTA)
     for wait_days, mails, used_bytes in ((DAYS, 1, 130), (16, 1, 130), (11, 1, 130), (3, 0, 100)):
@@ -116,7 +116,7 @@ def set_last_warning(database, person, days_ago):
 
 def test_an_unread_last_warning_is_repeated_with_the_excess_and_a_new_date(database, lapsed, bob):
     database.sql("DELETE FROM notice")
-    # Another account that is unused must not make this one count as unused.
+    # Another account being idle must not make this account count as idle.
     leave_unused(database, 31)
     database.sql(f"UPDATE account SET last_login_at = {database.run(now)} WHERE account_id <> '{bob.account_id}'")
     set_last_warning(database, lapsed, days_ago=20)
@@ -149,7 +149,7 @@ def test_the_deletion_spares_empty_files_and_other_drives_and_reports_its_bytes(
     for owner, name, lengths in ((person, "excess", [101]), (person, "empty", []), (bob, "other", [10])):
         database.put(owner, name, *lengths)
     database.sql(f"UPDATE account SET quota_bytes = {FREE_BYTES}")
-    # A payment that has failed postpones nothing.
+    # A failed payment doesn't postpone the deletion.
     begin(database, person)
     database.sql("UPDATE payment SET state = 'failed'")
     leave_unused(database, 31)

@@ -1,4 +1,4 @@
-"""Who gets the storage of a completed payment, and what its receipt says."""
+"""Test who is credited with the storage from a completed payment, and what the receipt says."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test storage that is bought for somebody else in the metadata, on both engines."""
+"""Test gifts (storage bought for someone else) in the metadata, on both database engines."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ def test_a_claimed_gift_neither_blocks_nor_replaces_the_renewal_of_its_buyer(dat
     database.run(claims.claim, child, own_id, "TLA1000002", "", visitor())
     assert database.read(payment_lists.bought, child.account_id) == ({}, {"month": own_id}, {})
 
-    # Half of the money buys half of the days.
+    # Half the money buys half the days.
     database.run(claims.confirm, Confirmation(gift_id, "TLA1000001", 250, "prorate"), visitor(), "boss")
     database.run(gifts.issue_voucher, child, gift_id, CODE)
     assert redeem(database, parent).days == 15
@@ -131,7 +131,7 @@ def test_a_child_pays_for_both_parents_before_the_operator_has_confirmed_either(
     for_father = order_transfer(database, child, GIFT)
     assert for_father != for_mother
 
-    # The correction of one claim leaves the other order open.
+    # Correcting one claim leaves the other order open.
     database.run(claims.claim, child, for_mother, "TLA1000001", "", visitor())
     assert database.read(payment_lists.bought, child.account_id)[2] == {"month": for_father}
     with pytest.raises(TransactionClaimed):
@@ -173,7 +173,7 @@ def test_a_second_code_after_a_new_digest_key_redeems_the_gift_only_once(databas
 def test_a_gift_is_sold_only_from_free_storage_and_then_keeps_its_storage(database, family):
     child, parent = family
     buy(database, child)
-    # The buyer's own plan could be renewed now, but a gift is no renewal.
+    # The customer could still renew their own plan, but a gift doesn't count as a renewal.
     with pytest.raises(SoldOut):
         begin(database, child, GIFT, NO_STORAGE_LEFT)
     before = database.read(overcommit.promised_bytes)

@@ -1,4 +1,4 @@
-"""No error, notice, mail, SMS or template of a drive that sells nothing speaks of buying."""
+"""On a server that doesn't sell storage, no error, notification, email, SMS or template mentions buying."""
 
 import pytest
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.quick
 FAMILY = SiteSettings(sells=False, seller_name="Marie", contact_phone="+237 670 00 00 00", server_countries="Cameroun")
 PAGE = "https://drive.example.org"
 
-# Only somebody who has bought storage gets these.
+# Notifications that are only sent to people who have bought storage.
 OF_BUYERS = {"receipt", "gift_receipt", "gift_refunded", "ordered", "claim_refused"}
 
 
@@ -37,7 +37,7 @@ def test_no_error_speaks_of_buying():
     kinds = [kind for kind in errors.CATALOGUE.values() if not is_about_a_payment(kind)]
     texts = [as_the_shell_prints(kind) for kind in kinds]
     texts.append(as_the_shell_prints(errors.QuotaExceeded, owner="ada@example.org"))
-    # Certificates are renewed, too.
+    # The word "renews" is fine when it refers to a certificate.
     assert [text for text in texts if shop_words(text.replace("renew its certificate", ""))] == []
 
 

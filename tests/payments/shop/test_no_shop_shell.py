@@ -1,4 +1,4 @@
-"""A drive sells nothing, begins to sell, and stops again."""
+"""Test a server that doesn't sell storage, then starts selling, then stops again."""
 
 import re
 
@@ -23,7 +23,7 @@ ADVICE = re.compile(r"The admin can [\w ]*storage[\w ]*\. Contact: Marie, marie@
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster):
     site = {"site_sells": "false", "site_seller_name": "Marie", "site_contact_email": "marie@example.org"}
-    # Countdowns then run in every round that a test asks for.
+    # With these settings, countdowns advance in every maintenance run that a test requests.
     settings = CALM | {"payments_remove_excess_days": 10, "upkeep_round_s": 0.02}
     return make_shared_cluster(nodes=2, capacity_gb=100, web_port=free_port(), **site, **settings)
 
@@ -100,7 +100,7 @@ def test_a_drive_that_stops_selling_serves_its_buyers_and_deletes_nothing(drive,
     stopped = offer()
     assert (stopped.mode, len(stopped.tiers), stopped.has_unused_vouchers) == ("", 0, True)
 
-    # The payment under way is found again, and ends with a receipt.
+    # A retry still finds the payment in progress, which then completes with a receipt.
     assert order("first") == payment_id
     claim = pb.ClaimPaymentRequest(session_token=user.token, payment_id=payment_id, text="QGH7KL9M2X")
     drive.payments.ClaimPayment(claim)

@@ -221,7 +221,7 @@ def test_while_it_is_unclear_whether_money_moved_nobody_is_told_to_pay_again(ali
 
 
 class Flaky(stubs.PaymentServiceServicer):
-    """A gateway whose first replies are lost."""
+    """A fake gateway whose first few responses are lost."""
 
     def __init__(self, lost_answers: int) -> None:
         self.lost_answers = lost_answers
@@ -262,7 +262,7 @@ def test_a_lost_answer_is_asked_for_once_more_by_the_same_request_id(monkeypatch
     assert "pay history" in told.value.advice
 
 
-# Earlier payments
+# Payment history
 
 
 def test_payments_are_named_by_how_their_ids_begin_and_only_mine_exist(alice: Person) -> None:
@@ -303,7 +303,7 @@ def test_the_role_is_the_shells_command(alice: Person) -> None:
     assert [tier["tier_id"] for tier in json.loads(ran.stdout)["tiers"]][-1] == "premium"
 
 
-# Questions at a terminal
+# Interactive prompts
 
 
 def test_a_person_is_asked_for_what_is_missing_and_once_whether_to_go_on(alice: Person) -> None:

@@ -1,4 +1,4 @@
-"""Test how purchases with a duration follow each other."""
+"""Test how time-limited purchases are arranged into consecutive periods."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SMALL, LARGE = (10, 30, 500), (50, 30, 1000)  # storage, days and price
 
 
 def timeline(*purchases):
-    """Return storage, first and last day of each period. `purchases`: each a day and a tier."""
+    """Return (storage, start day, end day) for each period. Each of `purchases` is a (day, tier) pair."""
     found = periods(Purchase(f"{n:03}", *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases))
     return [(one.storage_bytes, one.from_at / DAY_US, one.until_at / DAY_US) for one in found]
 

@@ -1,4 +1,4 @@
-"""The chart of daily revenue: every day has its line, and no line is wider than the terminal."""
+"""Test the daily revenue chart: every day gets a line, and no line is wider than the terminal."""
 
 from __future__ import annotations
 

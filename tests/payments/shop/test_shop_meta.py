@@ -1,4 +1,4 @@
-"""Test plans, vouchers, receipts, free storage and countdowns in the metadata, on both engines."""
+"""Test plans, vouchers, receipts, free storage and countdowns in the metadata, on both database engines."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def pass_days(database, days):
 
 
 def mails(database, person):
-    """Return and send the kinds of the waiting mails."""
+    """Return the kinds of the person's queued emails, and clear the queue as if they had been sent."""
     found = database.rows(f"SELECT kind FROM notice WHERE email = '{person.email}' ORDER BY kind")
     database.sql("DELETE FROM notice")
     return [kind for (kind,) in found]
@@ -217,7 +217,7 @@ def test_a_journal_that_is_replayed_before_the_backup_it_follows_credits_nothing
 def test_a_receipt_that_missed_the_journal_is_not_repeated_after_a_second_restore(database, request, tmp_path):
     alice = database.enroll(100)
     data = back_up(database)
-    database.run(receipt_numbers.skip_lost, DAY_US)  # as the first restore did
+    database.run(receipt_numbers.skip_lost, DAY_US)  # simulate the first restore
     buy(database, alice)
     saved, missed = journal_of(database), database.read(payments.known, buy(database, alice))
     with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
@@ -269,7 +269,7 @@ def test_an_upgrade_frees_the_mailbox_that_only_lacks_the_dots_of_an_account(dat
 
 
 def count_down(database, person, kind, days, *, is_mail_sent=True):
-    """Let days pass one by one, and return those on which the person was warned."""
+    """Advance time one day at a time, and return the days on which the person was warned."""
     warned = []
     for day in range(days):
         for account_id, found in database.read(countdowns.candidates, {kind: 10}, 100):
@@ -306,7 +306,7 @@ def test_only_an_empty_unused_account_that_never_paid_expires(database):
 
 
 def lapsed(database):
-    """Return somebody who stores 900 bytes, and whose quota has fallen to 100."""
+    """Create a user who stores 900 bytes and whose quota has dropped to 100."""
     alice = database.enroll(100)
     buy(database, alice)
     database.put(alice, "photo", 900)
@@ -322,7 +322,7 @@ def test_a_warning_that_could_not_be_mailed_does_not_count(database):
         database.age("notice", "created_at", 5 * DAY_US)
         database.age("job", "due_at", 5 * DAY_US)
         while database.read(notices.is_any_due):
-            database.run(notices.take, DAY_US, None, UTC)  # and the mail server is down
+            database.run(notices.take, DAY_US, None, UTC)  # never sent: the mail server is down
     assert database.used(alice.account_id)[0] == 900
 
 
@@ -335,7 +335,7 @@ def test_an_account_in_use_loses_nothing_until_three_days_after_a_warning_was_re
             database.sql(f"UPDATE session SET last_used_at = {database.run(now)}")
             yield from count_down(database, alice, OVER_QUOTA, 1)
 
-    assert len([*use_for(70)]) == 5  # the last warning is repeated
+    assert len([*use_for(70)]) == 5  # the final warning is repeated
     assert database.read(notice_lists.unwarned) == [800]
     assert database.used(alice.account_id)[0] == 900
     listed = database.read(notice_lists.of, alice.account_id)
@@ -361,7 +361,7 @@ def test_a_payment_ends_the_countdown_at_once(database):
     alice = lapsed(database)
     assert len(count_down(database, alice, OVER_QUOTA, 39)) == 3
     buy(database, alice)
-    pass_days(database, 31)  # no countdown looks meanwhile, as while the time is unconfirmed
+    pass_days(database, 31)  # countdowns don't run meanwhile, as when the clock is unconfirmed
     count_down(database, alice, OVER_QUOTA, 1)
     assert database.used(alice.account_id)[0] == 900
 

@@ -1,4 +1,4 @@
-"""A year of storage with a duration passes on a real cluster, through `pay` and `admin`."""
+"""Simulate a year of time-limited storage on a real cluster, using the `pay` and `admin` commands."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Damage the networks' messages and statements at random. No reader may crash, stall or turn a payment around."""
+"""Fuzz mobile network messages and statements. No parser may crash, hang or read an outgoing payment as incoming."""
 
 from __future__ import annotations
 
@@ -27,16 +27,17 @@ STATEMENTS = [
 ]
 TEXTS = [*(sample.text() for sample in SAMPLES), *STATEMENTS * 8]
 
-# The tables are left out, because a lost sign and a moved delimiter turn their rows into valid receipts.
+# The CSV tables are excluded, because losing a sign or moving a delimiter turns their rows into valid incoming
+# payments.
 OUTGOING_IDS = {"ULTAB7Q290", *(sample.transaction_id for sample in PAYMENTS)}
 NOISE = [*" \n\r\t\0\f.,;:\"'-*/(019aF²٣ßİé\u200e\u202f\ufdfa", "99999999999999", "E+10", "PM"]
 
-# A message takes about a millisecond. A pattern that backtracks without bounds takes far longer than this.
+# Parsing a message takes about a millisecond. A regex with catastrophic backtracking takes far longer than this limit.
 STALL_CPU_S = 0.5
 
 
 def damaged(text, random):
-    """Return a text in which a few short pieces are removed, replaced or repeated."""
+    """Return the text with a few short pieces removed, replaced or repeated."""
     for _ in range(random.randint(1, 4)):
         start = random.randint(0, len(text))
         end = start + random.choice([0, 1, 1, 2, 5, 20])
@@ -69,7 +70,7 @@ def test_damaged_text_is_read_quickly_and_no_payment_becomes_a_receipt(rounds):
             payment.text(**{random.choice(["name", "note"]): " ".join(cut_off.split())}),
         ):
             entries, cpu_s = read_in_every_way(text, payment.currency)
-            # The first reading may include the compilation of patterns, or a garbage collection.
+            # Try twice, because the first attempt may include regex compilation or garbage collection.
             assert cpu_s < STALL_CPU_S or read_in_every_way(text, payment.currency)[1] < STALL_CPU_S, repr(text)
             received_ids = {entry.transaction_id for entry in entries if entry.kind == Kind.RECEIVED}
             assert not received_ids & OUTGOING_IDS, repr(text)

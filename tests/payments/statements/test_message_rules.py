@@ -1,4 +1,4 @@
-"""Test how the networks' SMS and rows become transactions, and how typed amounts are read."""
+"""Test parsing mobile network SMS and statement rows into transactions, and parsing typed amounts."""
 
 from __future__ import annotations
 

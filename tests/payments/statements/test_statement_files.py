@@ -1,4 +1,4 @@
-"""Test how workbooks and PDFs are read, by real decoding processes."""
+"""Test reading Excel workbooks and PDFs, using real decoder processes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Test how statements are read and matched with claims. The rows are made up, in the layouts of the real ones."""
+"""Test parsing statements and matching them with claims. The rows are made up, but use real statement layouts."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ TLA1000007,2026-11-28 10:00:00,Merchant Payment from 0712***007,Held,"1,500.00",
 """
 MPESA_VERDICTS = {
     "tla 100 0001": Verdict.MATCHED,
-    # The balance of this row is the claimed amount.
+    # This row's balance equals the claimed amount.
     "TLA1000002": Verdict.OTHER_AMOUNT,
     "TLA1000003": Verdict.FAILED,
     "TLA1000004": Verdict.REVERSED,
     "TLA1000005": Verdict.REVERSED,
     "TLA1000006": Verdict.PAID_OUT,
     "TLA1000007": Verdict.UNCLEAR,
-    # A payer has typed this as her account number.
+    # A payer entered this ID as their account number.
     "TLA1000099": Verdict.UNCLEAR,
     "TLA100000": Verdict.NOT_FOUND,
 }

@@ -1,4 +1,4 @@
-"""Claims of transfers in the metadata: each ID counts once, false claims gain little, and no renewal is lost."""
+"""Test transfer claims in the metadata: each ID counts once, false claims gain little, and no renewal is lost."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def quota(database, person):
 
 
 def mails(database, person):
-    """Return the lines of a person's waiting mails by their kinds, and send them."""
+    """Return the person's queued emails as {kind: line}, and remove them as if they had been sent."""
     found = database.rows(f"SELECT kind, line FROM notice WHERE email = '{person.email}'")
     database.sql(f"DELETE FROM notice WHERE email = '{person.email}'")
     return dict(found)
@@ -229,7 +229,7 @@ def test_the_operator_is_warned_of_a_used_id_that_was_shortened_or_lengthened(da
 
 
 def renewing(database):
-    """Return somebody whose plan ended two days ago, and her renewal, which she had claimed two days before the end."""
+    """Return a user whose plan expired two days ago, and the ID of a renewal claimed two days before expiry."""
     alice = database.enroll(100)
     buy(database, alice)
     database.put(alice, "photo", 900)

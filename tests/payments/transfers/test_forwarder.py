@@ -1,4 +1,4 @@
-"""A seller connects her phone with the admin command, and a real gateway takes its SMS."""
+"""A seller connects their phone using the `admin` command, and a real gateway receives the forwarded SMS."""
 
 import json
 

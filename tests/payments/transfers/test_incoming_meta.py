@@ -1,4 +1,4 @@
-"""The list of incoming transactions: claims meet it in either order, forgeries wait, and nothing buys twice."""
+"""Test incoming transactions: claims match them in either order, forgeries are held, and no money counts twice."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ DAY_S = 86_400
 
 
 class Shop:
-    """A seller whose phone is connected, and whose statement has vouched for its balance."""
+    """A seller whose phone is connected and whose balance has been verified by a statement."""
 
     def __init__(self, database):
         self.database = database
@@ -74,7 +74,7 @@ class Shop:
         return {one.payment.payment_id: one for one in self.database.read(claim_lists.with_proposals, "KES")}
 
     def outcome(self, payment_id):
-        """Return the verdict of an open claim, and otherwise the payment's state."""
+        """Return the claim's verdict if it's still open, or else the payment's state."""
         claim = self.open_claims().get(payment_id)
         return claim.verdict if claim else self.database.read(payments.known, payment_id).state
 
@@ -169,7 +169,7 @@ def test_forged_sms_with_real_id_does_not_make_its_balance_trusted(shop):
     shop.forward(forger.receive(B, PRICE))
     assert shop.outcome(shop.claim(B)) == "unverified"
 
-    # The confirmation did vouch for the real balance.
+    # The confirmation did make the real balance trusted.
     shop.forward(shop.mpesa.receive(D, PRICE))
     assert shop.outcome(shop.claim(D)) == "completed"
 
@@ -230,7 +230,7 @@ def test_attaching_leaves_a_mistyped_id_to_its_real_payer(shop):
 
 
 def test_money_that_was_confirmed_under_the_buyers_id_does_not_buy_again_under_the_sellers(shop, alice):
-    # The network's clock is ahead of the drive's time zone.
+    # The mobile network's clock is ahead of the server's time zone.
     shop.mpesa.now_s = lambda: time.time() + 7200
     shop.forward(shop.mpesa.receive(A, PRICE))
     first = shop.claim(AIRTEL_ID, alice)

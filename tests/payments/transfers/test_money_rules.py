@@ -1,4 +1,4 @@
-"""Tables of what an amount buys, and of when an incoming transaction counts as the payment of a claim."""
+"""Table-driven tests of what an amount buys, and of when an incoming transaction pays for a claim."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The transaction ID is found in what buyers type. `test_message_rules` has their whole SMS."""
+"""Test extracting the transaction ID from what customers type. Complete SMS are covered in `test_message_rules`."""
 
 import pytest
 

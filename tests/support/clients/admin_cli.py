@@ -19,7 +19,7 @@ def admin_key(cluster: Cluster) -> str:
 
 
 def admin_words(cluster: Cluster, *words: object) -> list[str]:
-    """Return the command line without the program's name. The admin key is read from the cluster's data folder."""
+    """Return the arguments for an admin command that reads the admin key from the cluster's data folder."""
     return ["admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *map(str, words)]
 
 
@@ -45,7 +45,7 @@ def admin_json(cluster: Cluster, *words: object, exit_code: int = Exit.OK) -> An
 
 
 def warning_codes(cluster: Cluster) -> set[str]:
-    """Return the codes of the status's warnings, whatever its exit code is."""
+    """Return the warning codes from `admin --status`, regardless of its exit code."""
     with redirect_stdout(io.StringIO()) as told:
         cli.run(admin_words(cluster, "--status", "--json"))
     return set(json.loads(told.getvalue())["warning_codes"])

@@ -1,7 +1,8 @@
-"""A model of the automatic upload of Nextcloud's app for Android, written from a description of its rules.
+"""A model of auto upload in the Nextcloud Android app, written from a description of its behaviour.
 
-For each file it sends HEAD of the folder, HEAD of the file, and PUT or parts. It reads no answer before it has sent the
-whole body. It tries again at the next run after 503, 404, 401 or a broken connection, and else gives the file up.
+For each file, the app sends HEAD for the folder, HEAD for the file, and then either a single PUT or the file in parts.
+It doesn't read the response until it has sent the whole body. After a 503, 404, 401 or a broken connection it retries
+on the next run. After any other failure it gives up on the file.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 AGENT = "Mozilla/5.0 (Android) Nextcloud-android/34.1.0"
 PART_BYTES = 10_240_000
-STEP_BYTES = 32 << 10  # also its buffer for sending, so that it counts what a line would have carried
+STEP_BYTES = 32 << 10  # also sizes the send buffer, so the byte count is close to a real connection's
 BROKEN = 0
 TRIED_AGAIN = {503, 404, 401, BROKEN}
 FOLDER = "/Camera"
@@ -34,7 +35,7 @@ TAKEN_S = 1_700_000_000
 
 @dataclass(frozen=True)
 class Shot:
-    """A photo or video. `size`: width and height as the app reads them, or None for a video."""
+    """A photo or video. `size` is the width and height as the app reads them, or None for a video."""
 
     name: str
     content: bytes = field(repr=False)
@@ -42,9 +43,11 @@ class Shot:
 
 
 class Android:
-    """`given_up`: the status for which each lost file was marked as done. `sent_bytes`: of all bodies.
+    """A simulated Android app.
 
-    `midway` is called in the middle of the next body. With `loses_answer`, the line breaks after the next file.
+    `given_up` maps each lost file to the status that made the app mark it as done. `sent_bytes` is the total for all
+    request bodies. `midway` is called halfway through the next body. If `loses_answer` is set, the connection breaks
+    after the next file is sent.
     """
 
     def __init__(self, url: str, email: str, key: str, ca: str = "") -> None:
@@ -68,7 +71,7 @@ class Android:
         self._connection.close()
 
     def run(self, *new: Shot) -> None:
-        """Try each waiting file once, as the app does whenever there is a new one."""
+        """Try to upload each pending file once, as the app does whenever there is a new file."""
         self.waiting += new
         self.close()
         for shot in list(self.waiting):
@@ -86,7 +89,7 @@ class Android:
         if status == 404:
             status, _ = self.ask("MKCOL", folder)
         if status not in {200, 201}:
-            return -status or -1  # whatever the failure was
+            return -status or -1  # give up, whatever the failure was
         status, _ = self.ask("HEAD", path)
         if status == 401:
             return status
@@ -103,7 +106,7 @@ class Android:
         return status
 
     def _compare(self, shot: Shot, path: str) -> int:
-        """Return 204 if the file of this name is the same, and else 409 for a conflict."""
+        """Return 204 if the file with this name on the server is identical, or 409 for a conflict."""
         status, xml = self.ask("PROPFIND", path, f"<d:propfind {SPACES}>{PROPERTIES}</d:propfind>".encode())
         if status != 207:
             return status if status in TRIED_AGAIN else 409
@@ -116,7 +119,7 @@ class Android:
         return 204 if is_same else 409
 
     def _send_parts(self, shot: Shot, final_headers: dict[str, str]) -> int:
-        """Resume by the sizes of the listed parts. The total length is never sent, and neither is DELETE."""
+        """Upload in parts, resuming from the sizes of the listed parts. Never send the total length or DELETE."""
         folder = f"{self.uploads}/{hashlib.md5(shot.name.encode()).hexdigest()}"
         to = {"Destination": final_headers["Destination"]}
         self.ask("MKCOL", folder, headers=to)
@@ -131,7 +134,7 @@ class Android:
         return self.ask("MOVE", f"{folder}/.file", headers=final_headers)[0]
 
     def ask(self, verb: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None) -> tuple[int, bytes]:
-        """Send a request. Like the app's library, repeat one without a body if a used connection was closed."""
+        """Send a request. Like the app's library, retry it if it has no body and a reused connection was closed."""
         connection, is_used = self._connection, self._connection.sock is not None
         try:
             connection.putrequest(verb, path)

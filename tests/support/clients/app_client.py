@@ -1,4 +1,4 @@
-"""Send the single requests of a sync app, for tests."""
+"""A test client that sends the individual requests that a sync app makes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def _text(node: Any) -> str:
 
 
 class App(Dav):
-    """A client below /remote.php/dav/files/USER, which also reaches the apps' other routes."""
+    """A client rooted at /remote.php/dav/files/USER that can also call the other routes that sync apps use."""
 
     agent = "Mozilla/5.0 (Linux) mirall/3.16.7 (Nextcloud)"
 
@@ -38,7 +38,7 @@ class App(Dav):
         self.address = self.origin + self.root
 
     def send(self, verb: str, target: str, status: int, body: Any = None, **headers: str) -> requests.Response:
-        """Send a request for an encoded path from the server's root, and check its status."""
+        """Send a request and check its status. `target` is an encoded path relative to the server's root."""
         named = {name.replace("_", "-"): value for name, value in headers.items()}
         with requests.Session() as session:
             session.trust_env, session.headers["User-Agent"] = False, self.agent
@@ -48,7 +48,7 @@ class App(Dav):
         return answer
 
     def listed(self, verb: str, target: str, body: str = "", **headers: str) -> dict[str, dict[str, str]]:
-        """Read a multistatus as the app for iOS does: by literal prefixes, and only each first `propstat`."""
+        """Fetch a multistatus and parse it like the iOS app: by literal prefix, using each first `propstat` only."""
         reply = minidom.parseString(self.send(verb, target, 207, body.encode(), **headers).content)
         return {
             unquote(_text(one.getElementsByTagName("d:href")[0])).removeprefix(self.root): {
@@ -58,7 +58,7 @@ class App(Dav):
         }
 
     def browse(self, path: str, depth: str = "1") -> dict[str, dict[str, str]]:
-        """List a path with the properties that the phones ask for."""
+        """List a path with the properties that the mobile apps request."""
         return self.listed(
             "PROPFIND", self.root + quote(path), f"<d:propfind {SPACES}>{PROPERTIES}</d:propfind>", Depth=depth
         )
@@ -68,6 +68,6 @@ class App(Dav):
         return found
 
     def ocs(self, verb: str, path: str, status: int = 200, /, **form: object) -> Any:
-        """Return the data of an answer of OCS."""
+        """Send an OCS request and return the data from its response."""
         answer = self.send(verb, f"/ocs/v2.php{path}", status, form, OCS_APIRequest="true", Accept="application/json")
         return answer.json()["ocs"]["data"]

@@ -1,4 +1,4 @@
-"""A passkey in software, for tests without a browser."""
+"""A software passkey authenticator for tests that don't use a browser."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FLAG = webauthn.AuthenticatorData.FLAG
 
 
 class Authenticator:
-    """The same `name` gives the same passkey. `page`: the address at which the browser is."""
+    """A software passkey. The same `name` always gives the same passkey. `page` is the web page's origin."""
 
     def __init__(self, name: str, page: str = PAGE) -> None:
         self.id, self.page, self.flags = hashlib.sha256(name.encode()).digest(), page, FLAG.UP | FLAG.UV
@@ -39,7 +39,7 @@ class Authenticator:
         return self.answer_to(cluster.auth.BeginPasskey(pb.BeginPasskeyRequest(), timeout=CALL_S).options)
 
     def answer_to(self, options: str) -> str:
-        """Sign the challenge in the options that BeginPasskey has returned."""
+        """Sign the challenge in the options returned by BeginPasskey."""
         client, data = (
             webauthn.CollectedClientData.create("webauthn.get", challenge_in(options), self.page),
             self._data(),

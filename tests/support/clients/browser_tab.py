@@ -1,4 +1,4 @@
-"""Use the drive's page in a real Chromium, as a person does: by what the page says, in the person's language."""
+"""Use the web app in a real Chromium as a person would, finding elements by their translated text."""
 
 from __future__ import annotations
 
@@ -30,21 +30,21 @@ PROGRAMS = (
     "google-chrome",
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 )
-PATIENCE_MS = 1500 * PATIENCE_S  # one step may be a whole upload on a slow line
-# Chromium takes only the last such list, so this one repeats what matters of Playwright's.
+PATIENCE_MS = 1500 * PATIENCE_S  # one step may be an entire upload on a slow connection
+# Chromium only honours the last --disable-features flag, so this list repeats the important entries from Playwright's.
 UNWANTED_FEATURES = (
-    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),  # a CPU second for each window
+    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),  # cost 1 CPU second per window
     *("AimEnabled", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints", "PreconnectToSearch"),
     *("AvoidUnnecessaryBeforeUnloadCheckSync", "AvoidCorsURLLoaderRestartOnRedirect", "DestroyProfileOnBrowserClose"),
     *("HttpsUpgrades", "HttpsFirstBalancedModeAutoEnable", "LensOverlay", "PaintHolding"),
 )
-FLAGS = ["--disable-gpu", f"--disable-features={','.join(UNWANTED_FEATURES)}"]  # a server would emulate a GPU
+FLAGS = ["--disable-gpu", f"--disable-features={','.join(UNWANTED_FEATURES)}"]  # a server would have to emulate a GPU
 MISSING = "the page's tests need Chromium or Chrome (Debian: apt install chromium)"
 SCREENS: dict[str, dict[str, Any]] = {
     "desktop": {"viewport": {"width": 1366, "height": 768}},
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
 }
-NO_FOLDER_HANDLES = "delete window.showDirectoryPicker"  # as in Safari: a folder is chosen by a file input
+NO_FOLDER_HANDLES = "delete window.showDirectoryPicker"  # like Safari, which picks folders with a file input
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
 # A toast disappears after eight seconds, which a busy machine can spend between two steps of a test. This script holds
 # that timer, so a toast stays until the next one replaces it, or until the test calls `Tab.expire_toast`.
@@ -62,10 +62,13 @@ TAG = re.compile(r"</?\w+>")
 
 @functools.cache
 def translations_in(folder: Path) -> dict[str, str]:
-    """Return a language's texts by their English. An English plural gives the second form, which is that for 2."""
+    """Return a language's translations, keyed by the English text.
+
+    An English plural maps to the second plural form, which is the one used for a count of 2.
+    """
     found: dict[str, str] = {}
     messages = [message for path in folder.glob("*.po") for message in read(path)]
-    # A message without a context wins over those with one.
+    # A message without a context takes precedence over messages that have one.
     for message in sorted(messages, key=lambda message: not message.context):
         found.update(zip(forms_of(message.id), forms_of(message.string), strict=False))
     return found
@@ -86,7 +89,10 @@ def launched(*flags: str) -> Iterator[Browser]:
 
 
 class Tab:
-    """The page in a new browser profile. `faults`: errors of scripts, refusals by the page's policy, and alerts."""
+    """The web app, opened in a new browser profile.
+
+    `faults` collects script errors, Content Security Policy violations and alerts.
+    """
 
     def __init__(
         self, browser: Browser, cluster: Cluster, screen: str = "desktop", language: str = "en", **options: Any
@@ -127,7 +133,7 @@ class Tab:
         self.sees(lands_on)
 
     def enter_code(self, email: str, ask: Callable[[], object]) -> None:
-        """Do what makes the gateway send a code, then type that code."""
+        """Call `ask` to make the gateway send a code, then type in that code."""
         seen = self.cluster.gateway.out.stat().st_size
         ask()
         field = self.page.locator("#code")
@@ -137,12 +143,12 @@ class Tab:
         field.press("Enter")
 
     def slow_down(self, latency_ms: float, bits_per_s: float) -> None:
-        """Limit the line in both directions. 0 bits a second means no limit."""
+        """Throttle the connection in both directions. A `bits_per_s` of 0 means no bandwidth limit."""
         speeds = dict.fromkeys(["downloadThroughput", "uploadThroughput"], bits_per_s / 8 or -1)
         self.devtools.send("Network.enable")
         self.devtools.send("Network.emulateNetworkConditions", {"offline": False, "latency": latency_ms, **speeds})
 
-    # Finding
+    # Locators
 
     def say(self, sentence: str, **facts: object) -> str:
         text = sentence
@@ -159,17 +165,17 @@ class Tab:
     def row(self, name: str) -> Locator:
         return self.page.locator("[data-id]").filter(has=self.link(name))
 
-    # Doing
+    # Actions
 
     def touch(self, element: Locator) -> None:
         (element.tap if self.screen == "phone" else element.click)()
 
     def press(self, sentence: str, role: Any = "button", **facts: object) -> None:
-        """Press the topmost element of this name."""
+        """Press the topmost element with this name."""
         self.touch(self.page.get_by_role(role, name=self.say(sentence, **facts), exact=True).last)
 
     def expire_toast(self) -> None:
-        """Wait for a toast, and let its time run out, because it may cover what the test wants to press next."""
+        """Wait for a toast and make it expire, because it may cover the next element the test wants to press."""
         toast = self.page.locator(".toast")
         toast.wait_for()
         self.page.evaluate("expireToast()")
@@ -180,15 +186,16 @@ class Tab:
             self.page.keyboard.press(key)
 
     def menu(self, name: str, *items: str) -> None:
-        """Open the menu of a file, and press these items one after the other."""
+        """Open a file's menu and press these items in order."""
         self.press("More options for {name}", name=name)
         for item in items:
             self.press(item, "menuitem")
 
     def unfold(self, title: str) -> None:
-        """Open the closed part of a page or dialog that has this title."""
+        """Expand the collapsed page or dialog section with this title."""
         heading = self.page.locator("summary").get_by_text(self.say(title), exact=True).last
-        # The trial checks that a person can reach it. A real tap would miss if a list above it arrived at that moment.
+        # The trial click checks that a user could reach the heading. A real tap would miss if a list above the heading
+        # finished loading at the same time.
         heading.click(trial=True)
         heading.evaluate("heading => heading.click()")
 
@@ -197,7 +204,7 @@ class Tab:
         self.keys("Enter")
 
     def give(self, *paths: Path) -> None:
-        """Upload files or one folder by the button "Add"."""
+        """Upload files, or a single folder, with the "Add" button."""
         self.page.locator("[role=grid], .empty").wait_for()
         self.press("Add")
         with self.page.expect_file_chooser() as chooser:
@@ -205,12 +212,12 @@ class Tab:
         chooser.value.set_files(paths)
 
     def download(self, begin: Callable[[], object]) -> tuple[str, Path]:
-        """Return the name and the place of what the browser saves."""
+        """Call `begin` to start a download, and return the saved file's name and path."""
         with self.page.expect_download() as saved:
             begin()
         return saved.value.suggested_filename, saved.value.path()
 
-    # Checking
+    # Assertions
 
     def sees(self, sentence: str, **facts: object) -> None:
         expect(self.page.get_by_text(self.say(sentence, **facts)).filter(visible=True).first).to_be_visible()
@@ -222,8 +229,8 @@ class Tab:
         expect(self.page.locator("[aria-selected=true] .file")).to_have_text(list(names))
 
     def is_accessible(self) -> None:
-        """Check that axe-core finds nothing, and that nothing is wider than the screen."""
-        axe = Axe("undefined") if self.page.evaluate("'axe' in window") else Axe()  # loading it takes longest
+        """Check that axe-core finds no violations, and that nothing is wider than the screen."""
+        axe = Axe("undefined") if self.page.evaluate("'axe' in window") else Axe()  # loading axe is the slowest part
         found = axe.run(self.page, options={"resultTypes": ["violations"], "preload": False})
         assert not found.violations_count, found.generate_report()
         assert self.page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")

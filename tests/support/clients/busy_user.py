@@ -1,4 +1,4 @@
-"""A user who keeps working while things fail, and remembers what the cluster has acknowledged."""
+"""A user who keeps working during failures, and records what the cluster has acknowledged."""
 
 from __future__ import annotations
 
@@ -21,12 +21,15 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
-PAYS = "237670000015"  # this test number pays, and its webhook is never called
+PAYS = "237670000015"  # a test number whose payments succeed without a webhook call
 SIZES = (100, 3_000, 20_000, 300_000) * 6 + (9 << 20,)
 
 
 class BusyUser:
-    """Only errors that say "try again" are allowed. `friend`: the address with which files are shared."""
+    """A user who keeps uploading, downloading, sharing and paying. Only retryable errors are tolerated.
+
+    `friend`: the email address to share files with.
+    """
 
     def __init__(self, user: User, gateways: str, friend: str, rng: random.Random) -> None:
         self.user = user
@@ -35,7 +38,7 @@ class BusyUser:
         self.shares: list[str] = []
         self.links: dict[str, str] = {}  # URLs by path
         self.payments: list[str] = []
-        self.wrote_s = 0.0  # when the last acknowledged upload ended, by the monotonic clock
+        self.wrote_s = 0.0  # monotonic time when the last acknowledged upload finished
         self._drive = Drive(gateways, key=user.token)
         self._gateway = Gateway(gateways)
         self._friend = friend
@@ -62,7 +65,7 @@ class BusyUser:
                     self.links[path] = self._drive.link(path).url
 
     def check(self) -> None:
-        """Check that each acknowledged file, share and link is there, once."""
+        """Check that every acknowledged file, share and link exists exactly once."""
         for path in self.files:
             self._download(path)
             assert len(list(self._drive.versions(path))) == 1, path
@@ -84,7 +87,10 @@ class BusyUser:
         assert content == random.Random(path).randbytes(self.files[path]), path
 
     def _pay(self) -> None:
-        """Buy storage once the last payment is complete. A purchase without an answer is repeated with its ID."""
+        """Buy storage, unless the previous payment is still in progress.
+
+        A purchase that got no response is retried with the same request ID.
+        """
         gateway, token = self._gateway, self.user.token
         if self.payments:
             last = pb.CheckPaymentStatusRequest(session_token=token, payment_id=self.payments[-1])

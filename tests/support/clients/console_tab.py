@@ -1,4 +1,4 @@
-"""Use the operators' console in a real Chromium."""
+"""Use the admin console in a real Chromium."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Call the gateway's [web] port as a browser does, for tests: with the session's cookie, and from the drive's page."""
+"""Send requests to the gateway's [web] port like a browser, with a session cookie and the web app's origin."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CALL_S = 60.0
 
 
 class Thumbnail(NamedTuple):
-    """One record of the response with many thumbnails."""
+    """One record in a batch thumbnail response."""
 
     name: str
     content: bytes
@@ -37,7 +37,7 @@ def next_thumbnail(body: IO[bytes]) -> Thumbnail | None:
 
 
 class Browser(requests.Session):
-    """The browser of a person who is signed in. Addresses are relative to the drive's, as in `get("/files/…")`."""
+    """A signed-in user's browser. URLs are relative to the server's address, as in `get("/files/...")`."""
 
     def __init__(self, user: User, port: int | None = None) -> None:
         super().__init__()
@@ -56,23 +56,23 @@ class Browser(requests.Session):
         return super().request(method, f"{self.address}{url!s}", *arguments, **options)
 
     def upload(self, name: str, content: bytes, parent: str = "", **parameters: str | int) -> Any:
-        """Store a small file, and return the answer. Raise an error if it is refused."""
+        """Upload a small file and return the JSON response. Raise an error if the upload is rejected."""
         answer = self.put("/files", params={"name": name, "parent": parent, **parameters}, data=content)
         answer.raise_for_status()
         return answer.json()
 
     def thumbnails(self, *names: str) -> dict[str, Thumbnail]:
-        """Ask for thumbnails in one request. A name is a file's ID, with or without a dot and a version."""
+        """Fetch thumbnails in one request. Each name is a file ID, optionally followed by a dot and a version."""
         answer = self.get("/thumbnails", params={"id": names})
         answer.raise_for_status()
         body = io.BytesIO(answer.content)
         return {one.name: one for one in iter(lambda: next_thumbnail(body), None)}
 
     def connect(self, head: str, *, receive_buffer: int | None = None) -> socket.socket:
-        """Send the first lines of a request on a connection of its own, and return it.
+        """Open a new connection, send the request line and headers, and return the socket.
 
-        `head`: without the lines that every request needs. `receive_buffer`: in bytes; a reader with a small one stalls
-        sooner.
+        `head`: the request line and headers, except for those that every request needs. `receive_buffer`: the buffer
+        size in bytes; a reader with a small buffer stalls sooner.
         """
         line = socket.socket()
         if receive_buffer is not None:

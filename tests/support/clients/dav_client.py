@@ -1,4 +1,4 @@
-"""Send single WebDAV requests with an access key, for tests."""
+"""Send individual WebDAV requests with an access key."""
 
 from __future__ import annotations
 
@@ -49,7 +49,10 @@ LOCK = (
 
 
 class Dav:
-    """A client with a new key. Paths are below `root`, and not encoded. `options`: those of the key."""
+    """A WebDAV client with a new access key.
+
+    Paths are relative to `root` and aren't URL-encoded. `options`: the access key's options.
+    """
 
     agent = "a file manager"
 
@@ -63,7 +66,10 @@ class Dav:
         self.address = f"{self.origin}{root}"
 
     def __call__(self, verb: str, path: str, status: int, body: Any = None, **headers: str) -> requests.Response:
-        """Send a request and check its status. `_` in a header's name stands for `-`. `to` is the destination."""
+        """Send a request and check the response status.
+
+        Underscores in header names become hyphens. `to` is the path for the Destination header.
+        """
         if "to" in headers:
             headers["Destination"] = self.address + quote(headers.pop("to"))
         with requests.Session() as session:
@@ -83,7 +89,10 @@ class Dav:
         return self("GET", path, 200).content
 
     def find(self, path: str, depth: str = "1", wanted: str = "") -> dict[str, dict[str, str]]:
-        """Return the text of the properties that exist, by path and name. `wanted`: names in DAV:, or "" for all."""
+        """Return the text of each existing property, keyed by path and then by property name.
+
+        `wanted`: space-separated names in the DAV: namespace, or "" for all properties.
+        """
         names = "".join(f"<{name}/>" for name in wanted.split())
         body = names and f'<propfind xmlns="DAV:"><prop>{names}</prop></propfind>'
         return {
@@ -99,23 +108,23 @@ class Dav:
         return found
 
     def checksums(self, path: str, depth: str = "1") -> dict[str, str]:
-        """Ask as rclone does, and return the checksums of each file by its name."""
+        """Send the same PROPFIND as rclone, and return each file's checksums, keyed by file name."""
         reply = ElementTree.fromstring(self("PROPFIND", path, 207, RCLONE_PROPFIND, Depth=depth).content)
         found = {one.findtext(".//{DAV:}displayname", ""): one.findtext(".//{*}checksums/{*}checksum") for one in reply}
         return {name: text for name, text in found.items() if text}
 
     def patch(self, path: str, xml: str, status: int = 207, **headers: str) -> list[int]:
-        """Set properties, and return the statuses in the reply."""
+        """Set properties, and return the status codes in the response."""
         body = f'<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop>{xml}</D:prop></D:set></D:propertyupdate>'
         reply = ElementTree.fromstring(self("PROPPATCH", path, status, body, **headers).content)
         return sorted(int(str(one.text).split()[1]) for one in reply.iter("{DAV:}status"))
 
     def lock(self, path: str, status: int = 200, **headers: str) -> str:
-        """Return the token of a new lock, in angle brackets."""
+        """Create a lock and return its token, in angle brackets."""
         return self("LOCK", path, status, LOCK, **headers).headers.get("Lock-Token", "")
 
     def connect(self, head: str) -> socket.socket:
-        """Send the first lines of a request as they are, and return the connection."""
+        """Send a raw request line and headers, and return the socket."""
         line = socket.create_connection((HOST, self.port), CALL_S)
         line.sendall(f"{head}\r\nHost: {HOST}\r\nAuthorization: Bearer {self.key}\r\n\r\n".encode())
         return line

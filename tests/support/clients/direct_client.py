@@ -1,4 +1,4 @@
-"""Use the direct way step by step with an ordinary HTTP client, and act in the middle of transfers."""
+"""Perform direct transfers step by step with a plain HTTP client, and intervene in the middle of a transfer."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
 
 DATA = os.urandom(2 * CHUNK_BYTES + 5)
-CALLS_BYTES = 100_000  # more than all calls of a transfer take without content
+CALLS_BYTES = 100_000  # upper bound on a transfer's RPC traffic, excluding file content
 
 
 class Midway(Progress):
-    """Call `action` once, when more than `after` bytes have moved."""
+    """A progress meter that calls `action` once, when more than `after` bytes have been transferred."""
 
     def __init__(self, action: Callable[[], object], after: int = CHUNK_BYTES) -> None:
         super().__init__()
@@ -46,7 +46,7 @@ class Midway(Progress):
 
 @contextmanager
 def connected(user: User, tls: Tls | None = None, **options: Any) -> Iterator[tuple[Transfers, Line]]:
-    """Yield a new client, and the line that counts what passes the gateway."""
+    """Yield a new client, and the proxy that counts its traffic to and from the gateway."""
     with Line(user.cluster.port) as line, Gateway(line.address, tls) as gateway:
         yield Transfers(Session(gateway, user.token), owns_process=False, **options), line
 
@@ -63,13 +63,16 @@ def call(user: User, method: str, **fields: Any) -> Any:
 
 
 def wait_for_direct_nodes(user: User) -> None:
-    """Wait until all online nodes are offered. A gateway waits only a second for a node's first answer."""
+    """Wait until the gateway offers every online node for direct transfers.
+
+    The gateway only waits one second for a node's first response.
+    """
     cluster = user.cluster
     cluster.wait(lambda: len(call(user, "ListDirectNodes").nodes) >= len(cluster.online()), what="the direct nodes")
 
 
 def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tuple[int, bytes]:
-    """Read a chunk, or write `data`. Return the status, and the chunk or the receipt."""
+    """Read a chunk, or write it if `data` is given. Return the status and the chunk or acknowledgement."""
     headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data or b"")}
     with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
         connection.request("GET" if data is None else "PUT", f"/chunks/{chunk_id}", data, headers)
@@ -78,7 +81,7 @@ def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tupl
 
 
 def write(ticket: pb.NodeTicket, chunk_id: str, data: bytes) -> dict[str, str]:
-    """Write a chunk and let the node pass it on. Return the receipts by node."""
+    """Write a chunk and have the node forward it. Return the acknowledgements by node ID."""
     headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data), "Onward": ticket.onward}
     with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
         connection.request("PUT", f"/chunks/{chunk_id}", data, headers)
@@ -96,7 +99,7 @@ def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
 
 
 def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: str = "") -> str:
-    """Store a large file by the direct way, report any checksum for it, and return its ID."""
+    """Upload a large file directly to the nodes, claim that it has this checksum, and return its ID."""
     wait_for_direct_nodes(user)
     upload_id = user.begin(name, len(data), folder)
     tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=chunk_count(len(data)))

@@ -1,4 +1,4 @@
-"""Helpers for tests that transfer files over gRPC: test contents, unfinished uploads, and connections that break."""
+"""Helpers for gRPC file transfer tests: sample content, unfinished uploads and broken connections."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def content(size: int) -> bytes:
 
 
 def prose(size: int) -> bytes:
-    """Return bytes that compress to about half, unlike those of `content`."""
+    """Return bytes that compress to about half their size, unlike the output of `content`."""
     return content(size // 2 + 1).translate(bytes(range(128)) * 2).hex().encode()[:size]
 
 
@@ -64,7 +64,7 @@ def data(piece: bytes) -> pb.UploadFileRequest:
 
 
 def kept(user: User) -> object:
-    """Return everything that the metadata stores about this user's files, to compare it later."""
+    """Return a snapshot of the metadata for this user's files, for later comparison."""
     mine = f"account_id = '{user.user_id}'"
     entries = user.cluster.rows(f"SELECT entry_id, name, version_id, trashed_at FROM entry WHERE {mine} ORDER BY 1")
     versions = user.cluster.rows(
@@ -75,7 +75,7 @@ def kept(user: User) -> object:
 
 @contextmanager
 def nothing_kept(user: User) -> Iterator[None]:
-    """Check that the code inside changes neither the user's files nor their quota."""
+    """Check that the `with` block changes neither the user's files nor their quota usage."""
     before = kept(user)
     yield
     assert kept(user) == before
@@ -91,7 +91,7 @@ def root_of(user: User) -> str:
 
 
 def arrived(user: User) -> tuple[int, int]:
-    """Return the bytes that this user's open uploads have reserved, and the number of their receipts."""
+    """Return the bytes reserved by this user's open uploads, and their number of chunk acknowledgements."""
     query = "SELECT count(*) FROM receipt JOIN upload_chunk USING (chunk_id) JOIN upload USING (upload_id)"
     ((receipts,),) = user.cluster.rows(f"{query} WHERE state = 'open' AND account_id = '{user.user_id}'")
     return user.cluster.used_bytes(user.email)[1], receipts
@@ -110,7 +110,7 @@ def limit_quota(user: User, quota_bytes: int) -> None:
 
 
 class Wire:
-    """A proxy between a client and the gateway, which can drop replies and break connections."""
+    """A proxy between a client and the gateway that can drop responses and break connections."""
 
     def __init__(self, port: int) -> None:
         self._gateway = (HOST, port)
@@ -122,10 +122,10 @@ class Wire:
         threading.Thread(target=self._accept, daemon=True).start()
 
     def cut(self) -> None:
-        """Break every connection and accept no new ones, like a router that fails."""
+        """Break every connection and stop accepting new ones, like a failed router."""
         self._is_cut = True
         with suppress(OSError):
-            self._listener.shutdown(socket.SHUT_RDWR)  # otherwise a waiting `accept` would still return one connection
+            self._listener.shutdown(socket.SHUT_RDWR)  # otherwise a blocked accept() would return one more connection
         self._listener.close()
         self._break()
 
@@ -164,10 +164,10 @@ def wire_to(cluster: Cluster) -> Iterator[Wire]:
 
 
 class Halting:
-    """An upload that stops after the given messages, until it is continued or cancelled."""
+    """An upload that stalls after sending the given messages, until it's resumed or cancelled."""
 
     def __init__(self, user: User, messages: Iterable[Message], address: str = "", *, resumable: bool = False) -> None:
-        """Start the upload. `resumable`: the messages are those of PutChunks, not of UploadFile."""
+        """Start the upload. `resumable`: whether the messages are for PutChunks rather than UploadFile."""
         options = [*rpc.CHANNEL_OPTIONS, ("grpc.use_local_subchannel_pool", 1)]
         self.channel = grpc.insecure_channel(address or user.cluster.address, options=options)
         self.halted, self._over = threading.Event(), threading.Event()
@@ -178,7 +178,7 @@ class Halting:
 
     def _send(self, messages: Iterable[Message]) -> Iterator[Message]:
         yield from messages
-        self.halted.set()  # gRPC asks for the next message, so it has taken those before
+        self.halted.set()  # gRPC wants the next message, so it has consumed all earlier ones
         self._over.wait(CALL_S)
 
     def end(self) -> None:
@@ -188,7 +188,7 @@ class Halting:
 
 
 class Unfinished:
-    """A resumable upload of `data` that is not finished yet."""
+    """An unfinished resumable upload of `data`."""
 
     def __init__(self, user: User, name: str, data: bytes, fingerprint: str = "", **more: Any) -> None:
         self.user = user
@@ -202,7 +202,7 @@ class Unfinished:
         return self.user.cluster.uploads.BeginUpload(request, timeout=CALL_S).upload
 
     def messages(self, first: int, count: int, data: bytes | None = None) -> Iterator[pb.PutChunksRequest]:
-        """Yield the messages that send `count` chunks. `data`: other bytes to send, or None for the right ones."""
+        """Yield the messages that upload `count` chunks. Pass `data` to send other bytes than the file's own."""
         if data is None:
             data = self.data[first * CHUNK : (first + count) * CHUNK]
         header = pb.PutChunksHeader(session_token=self.user.token, upload_id=self.upload_id, first=first, count=count)
@@ -215,7 +215,7 @@ class Unfinished:
         return self.user.cluster.uploads.PutChunks(messages, timeout=CALL_S).chunks_stored
 
     def put_missing(self) -> int:
-        """Send the chunks that are not stored yet, and return their number."""
+        """Send the chunks that aren't stored yet, and return how many there were."""
         here = {span.first + n for span in self.status().stored for n in range(span.count)}
         return sum(self.put(one, 1) for one in range(-(-len(self.data) // CHUNK)) if one not in here)
 
@@ -227,7 +227,7 @@ class Unfinished:
         return [(span.first, span.count) for span in self.status().stored]
 
     def finish(self, checksum: str | None = None) -> pb.FinishUploadResponse:
-        """Finish the upload. `checksum`: None for the right one."""
+        """Finish the upload. `checksum` defaults to the correct checksum."""
         told = digest(self.data) if checksum is None else checksum
         request = pb.FinishUploadRequest(session_token=self.user.token, upload_id=self.upload_id, checksum=told)
         return self.user.cluster.uploads.FinishUpload(request, timeout=CALL_S)
@@ -238,7 +238,7 @@ class Unfinished:
 
 
 def delete_on_one_day(user: User, entry_ids: list[str]) -> None:
-    """Move entries to the trash in this order, within one minute of the clock, even if midnight passes."""
+    """Move entries to the trash in order, and date them all in the same minute, even if midnight passes."""
     minute = int(time.time()) // 60 * 60 * 10**6
     for number, entry_id in enumerate(entry_ids):
         user.delete(entry_id)

@@ -1,4 +1,4 @@
-"""A signed-in user who calls the gateway through gRPC, and a check for calls that must fail."""
+"""A signed-in user who calls the gateway over gRPC, and an assertion for calls that must fail."""
 
 from __future__ import annotations
 
@@ -40,7 +40,8 @@ class User:
     ) -> pb.UploadFileResponse:
         """Upload a file.
 
-        `data`: the content, or pieces of at most 1 MiB. `size`: required for pieces. `folder`: a folder's ID.
+        `data`: the content, or an iterable of pieces of at most 1 MiB. `size`: required if `data` is an iterable of
+        pieces. `folder`: the parent folder's ID.
         """
         messages = upload_messages(self.token, name, data, size=size, folder=folder, request_id=request_id)
         return self.cluster.files.UploadFile(messages, timeout=CALL_S)
@@ -51,7 +52,7 @@ class User:
         return list(self.cluster.files.UploadFiles(request, timeout=CALL_S).outcomes)
 
     def begin(self, name: str, size: int, folder: str = "") -> str:
-        """Begin an upload that can be resumed, and return its ID."""
+        """Start a resumable upload and return its ID."""
         metadata = pb.FileMetadata(session_token=self.token, filename=name, file_size=size, parent_folder_id=folder)
         request = pb.BeginUploadRequest(metadata=metadata)
         return self.cluster.uploads.BeginUpload(request, timeout=CALL_S).upload.upload_id
@@ -106,7 +107,7 @@ class User:
         return self.cluster.files.ResolvePath(request, timeout=CALL_S)
 
     def share(self, entry_id: str, email: str, permission: str = "", until: str = "") -> str:
-        """Share a file or folder, and return the share's token."""
+        """Share a file or folder, and return the share token."""
         request = pb.ShareFileRequest(
             session_token=self.token, file_id=entry_id, share_with_email=email, permission=permission, until=until
         )
@@ -217,7 +218,7 @@ def upload_messages(
 ) -> Iterator[pb.UploadFileRequest]:
     """Yield the messages of an UploadFile call: the metadata, then the content.
 
-    `size`: the announced size; None for the real one.
+    `size`: the declared size, which defaults to the actual size.
     """
     announced = len(data) if size is None and isinstance(data, bytes) else size or 0
     metadata = pb.FileMetadata(
@@ -234,7 +235,7 @@ def upload_messages(
 
 
 def small_file(name: str, data: bytes, *, size: int | None = None, folder: str = "", **more: Any) -> pb.SmallFile:
-    """Return a file for `User.upload_small`. `size`: the announced size; None for the real one."""
+    """Return a file for `User.upload_small`. `size`: the declared size, which defaults to the actual size."""
     announced = len(data) if size is None else size
     metadata = pb.FileMetadata(filename=name, file_size=announced, parent_folder_id=folder, **more)
     return pb.SmallFile(metadata=metadata, content=data)

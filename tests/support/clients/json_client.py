@@ -1,4 +1,4 @@
-"""Call a gateway's JSON API as its page does."""
+"""Call a gateway's JSON API the way the web app does."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ CALL_S = 60.0
 
 
 class WebClient:
-    """A browser without a session, with a cookie store of its own. The cluster needs the setting `web_port`."""
+    """A browser with its own cookie jar, initially signed out. The cluster needs the `web_port` setting."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -30,20 +30,20 @@ class WebClient:
         return self.session.get(f"{self.address}{path}", timeout=CALL_S, **options)
 
     def call(self, method: str, **fields: Any) -> dict[str, Any]:
-        """Return the answer of an RPC. Raise AssertionError if it fails."""
+        """Call an RPC and return its response. Raise AssertionError if it fails."""
         response = self.post(method, json=fields)
         assert response.ok, response.text
         answer: dict[str, Any] = response.json()
         return answer
 
     def error(self, method: str, **fields: Any) -> tuple[int, dict[str, Any]]:
-        """Return the HTTP status and the error of an RPC that must fail."""
+        """Call an RPC that must fail, and return the HTTP status and the error."""
         response = self.post(method, json=fields)
         assert not response.ok, response.text
         return response.status_code, response.json()
 
     def sign_in(self, email: str, **fields: Any) -> dict[str, Any]:
-        """Enroll a new person, or sign in."""
+        """Sign in, creating the account if it doesn't exist yet."""
         proof = self.cluster.prove(email)
         request = {"email": email, "verificationToken": proof, **fields}
         response = self.post("AuthService/Login", json=request)

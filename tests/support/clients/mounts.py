@@ -1,4 +1,4 @@
-"""Run WebDAV clients, and mount a drive with davfs2 or rclone, for tests."""
+"""Run WebDAV clients, and mount a drive with davfs2 or rclone."""
 
 from __future__ import annotations
 
@@ -29,16 +29,20 @@ def run(home: Path, program: str, *words: object, typed: str = "", **settings: s
 
 @contextmanager
 def davfs2(home: Path, address: str, key: str, delay_s: int = 0) -> Iterator[Path]:
-    """Mount an address. `delay_s`: how long a closed file waits for its upload; davfs2's own default is 10."""
+    """Mount a WebDAV URL with davfs2.
+
+    `delay_s`: how long to wait before uploading a closed file. davfs2's own default is 10.
+    """
     mounted, settings = _mount_point(home), home / "davfs2.conf"
-    settings.write_text(f"delay_upload {delay_s}\nbuf_size 64\n")  # new kernels list more than the default holds
+    settings.write_text(f"delay_upload {delay_s}\nbuf_size 64\n")  # new kernels' listings overflow the default
     run(home, "mount.davfs", address, mounted, "-o", f"conf={settings},username=ada", typed=f"{key}\n")
     try:
         yield mounted
     finally:
-        # A mount namespace that another test creates meanwhile holds a copy of the mount. Only --force ends that too.
+        # If another test creates a mount namespace in the meantime, that namespace gets a copy of the mount. Only
+        # --force unmounts the copy too.
         run(home, "umount", "--internal-only", "--force", mounted)
-        wait_until(lambda: not any(Path("/var/run/mount.davfs").glob(f"*{mounted.name}.pid")))  # it uploads the rest
+        wait_until(lambda: not any(Path("/var/run/mount.davfs").glob(f"*{mounted.name}.pid")))  # finishes uploads
         for cache in Path("/var/cache/davfs2").glob(f"*{mounted.name}*"):
             shutil.rmtree(cache, ignore_errors=True)
 
@@ -53,7 +57,7 @@ def rclone_mount(home: Path, address: str, key: str, *options: str) -> Iterator[
             assert mounted.is_mount()
             yield mounted
         finally:
-            rclone.terminate()  # it unmounts
+            rclone.terminate()  # rclone unmounts when it exits
 
 
 def rclone_options(address: str, key: str) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""Drive the system's Firefox and WebKit by WebDriver commands. Playwright drives only its own builds of them."""
+"""Control the system's Firefox and WebKit through WebDriver, because Playwright only supports its own builds."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
     Send = Callable[[str, dict[str, Any]], Any]
 
-STEP_S = 5 * PATIENCE_S  # a browser's first start on a busy machine
+STEP_S = 5 * PATIENCE_S  # long enough for a browser's first launch on a busy machine
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
-# By their names in Firefox's protocol, Marionette.
+# WebDriver URL paths, keyed by the command's name in Marionette (Firefox's protocol).
 PATHS = {
     "Navigate": "url",
     "ExecuteScript": "execute/sync",
@@ -35,7 +35,7 @@ PATHS = {
 }
 FIREFOX_PREFERENCES = {
     "marionette.port": 0,
-    "network.dns.disabled": True,  # so it reaches only the address of the test
+    "network.dns.disabled": True,  # so that Firefox can only reach the test's address
     "network.connectivity-service.enabled": False,
     "network.captive-portal-service.enabled": False,
     "intl.accept_languages": "en",
@@ -59,7 +59,7 @@ def wait(predicate: Callable[[], object], what: str, describe: Callable[[], str]
 
 
 class Window:
-    """A browser's window. Each step waits until its element is there."""
+    """A browser window. Each step waits for its element to appear."""
 
     def __init__(self, send: Send) -> None:
         self._send = send
@@ -71,7 +71,7 @@ class Window:
         return self._send("ExecuteScript", {"script": script, "args": arguments})
 
     def until(self, script: str, *arguments: object) -> Any:
-        """Return the result of a script once it is true."""
+        """Run a script repeatedly until its result is truthy, and return that result."""
         return self._patiently(lambda: self.run(script, *arguments), f"{arguments or script}")
 
     def sees(self, selector: str, text: str = "") -> None:
@@ -90,7 +90,7 @@ class Window:
         self._patiently(lambda: (found := self.run(FIND, selector, text)) and [use(found)], f"{selector} {text}")
 
     def _patiently(self, step: Callable[[], Any], what: str) -> Any:
-        """Repeat a step that the browser refuses, as it does while the page replaces or covers an element."""
+        """Retry a step until it succeeds. The browser rejects it while its element is being replaced or covered."""
         results, errors = [], []
 
         def attempt() -> Any:
@@ -143,7 +143,7 @@ def webkit(folder: Path) -> Iterator[Window]:
         variables = {
             "DISPLAY": f":{int(screen.stdout.readline())}",
             "GDK_BACKEND": "x11",
-            "WEBKIT_DISABLE_COMPOSITING_MODE": "1",  # a server would emulate a GPU
+            "WEBKIT_DISABLE_COMPOSITING_MODE": "1",  # a server would have to emulate a GPU
             "NO_AT_BRIDGE": "1",
             "DBUS_SESSION_BUS_ADDRESS": "disabled:",
             "LC_ALL": "C.UTF-8",
@@ -178,7 +178,7 @@ def webkit(folder: Path) -> Iterator[Window]:
 def _running(
     command: list[str], home: Path, is_read: bool = False, **variables: str
 ) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a program with its own home folder, and end it together with its children."""
+    """Run a program with its own home folder. Afterwards, kill it and its child processes."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
     with (
         (home / "browser.log").open("ab") as log,
@@ -194,4 +194,4 @@ def _running(
             yield process
         finally:
             with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGTERM if is_read else signal.SIGKILL)  # Xvfb removes its socket
+                os.killpg(process.pid, signal.SIGTERM if is_read else signal.SIGKILL)  # lets Xvfb remove its socket

@@ -1,4 +1,4 @@
-"""Call a drive in a `World` as its page does: through the proxy, from the customer's machine."""
+"""Call the server in a `World` the way the web app does: from the customer's machine, through the proxy."""
 
 from __future__ import annotations
 
@@ -10,23 +10,23 @@ from support.waiting import wait_until
 
 
 class RemoteBrowser:
-    """A browser with cookies of its own, which it keeps in the file `name` on the customer's machine."""
+    """A browser with its own cookies, which are stored in the file `name` on the customer's machine."""
 
     def __init__(self, world, name):
         self._world = world
         self._curl = f"curl -sS --fail-with-body -b {name} -c {name} -H 'Sec-Fetch-Site: same-origin'"
 
     def call(self, method, **fields):
-        """Return the answer of an RPC such as "AuthService/WhoAmI". Raise AssertionError if it fails."""
+        """Call an RPC such as "AuthService/WhoAmI" and return its response. Raise AssertionError if it fails."""
         command = f"{self._curl} --json @- https://{DOMAIN}/api/{method}"
         return json.loads(self._world.customer.sh(command, json.dumps(fields)))
 
     def sha256_of(self, path):
-        """Download this path of the site, and return the digest of the answer."""
+        """Download this path from the site, and return the SHA-256 digest of the response body."""
         return self._world.customer.sh(f"{self._curl} -o got 'https://{DOMAIN}{path}'; sha256sum got").split()[0]
 
     def sign_in(self, email):
-        """Sign in by a mailed code."""
+        """Sign in with a code sent by email."""
         earlier_count = len(self._mails_with_codes(email))
         self.call("AuthService/SendOTP", email=email)
         mails = wait_until(lambda: self._mails_with_codes(email)[earlier_count:], seconds=PATIENCE_S)

@@ -1,4 +1,4 @@
-"""Stand in for a seller's phone: an M-Pesa account that writes SMS, and the app that forwards them."""
+"""Simulate a seller's phone: an M-Pesa account that generates payment SMS, and the app that forwards them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ HEADINGS = "Receipt No.,Completion Time,Details,Transaction Status,Paid In,Withd
 
 
 class Mpesa:
-    """An account. Each change returns its SMS, and adds a row to the statement."""
+    """An M-Pesa account. Each transaction returns its SMS and adds a row to the statement."""
 
     def __init__(self, balance: int = 7312, now_s: Callable[[], float] = time.time) -> None:
         self.balance = balance
@@ -43,7 +43,7 @@ class Mpesa:
         return f"{transaction_id} Confirmed. {sent}. {self._balance()} Transaction cost, Ksh{fee:.2f}."
 
     def reverse(self, transaction_id: str, original_id: str, amount: int, payer: str = JANE) -> str:
-        """Only the SMS names the original transaction. The statement names its payer."""
+        """Reverse a payment. Only the SMS names the original transaction; the statement names its payer."""
         when = self._book(transaction_id, f"Send Money Reversal via API to - {_masked(payer)}", -amount)
         return (
             f"{transaction_id} confirmed. Reversal of transaction {original_id} has been successfully reversed {when}"
@@ -51,7 +51,7 @@ class Mpesa:
         )
 
     def _book(self, transaction_id: str, details: str, change: float) -> str:
-        """Change the balance, and return the time as an SMS writes it."""
+        """Record a transaction, update the balance, and return the time as formatted in an SMS."""
         self.balance += change
         moment = datetime.fromtimestamp(self.now_s(), UTC)
         cells = f"{change:.2f}," if change > 0 else f",{change:.2f}"
@@ -68,7 +68,10 @@ def _masked(payer: str) -> str:
 
 
 def forward(url: str, text: str, sender: str = SENDER, sent_at_s: float = 0, port: int = 0) -> int:
-    """Post an SMS as the app does with its default template, headers and chunked body. Return the status."""
+    """Post an SMS like the forwarder app, and return the HTTP status.
+
+    The request uses the app's default template, its headers and a chunked body.
+    """
     stamp = int((sent_at_s or time.time()) * 1000)
     fields = {"from": sender, "text": text, "sentStamp": stamp, "receivedStamp": stamp, "sim": "undetected"}
     headers = {"Content-Type": "application/json; charset=utf-8", "User-agent": "SMS Forwarder App"}

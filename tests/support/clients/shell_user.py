@@ -1,4 +1,4 @@
-"""Run the shell as a user does: a single command, a script on stdin, or an interactive terminal."""
+"""Run the shell as a user would: with a single command, a script on stdin, or an interactive terminal."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Person:
     """A user with their own working folder and home folder."""
 
     def __init__(self, cluster: Cluster, folder: Path, gateway: str = "") -> None:
-        """`gateway`: the address that commands use in place of the cluster's own."""
+        """Set up the user. `gateway`: an address for commands to use instead of the cluster's address."""
         self._gateway = gateway
         self.cluster = cluster
         self.folder = folder
@@ -73,9 +73,10 @@ class Person:
         return out + err
 
     def here(self, *words: str, said: str = "", exit_code: int | None = Exit.OK) -> str:
-        """Do the same as `shell`, but in this process.
+        """Do the same as `shell`, but in the current process.
 
-        This is faster for many small commands, because no program is started. `exit_code` None allows any.
+        This is faster for many small commands, because it doesn't start a new process. If `exit_code` is None, any exit
+        code is accepted.
         """
         told = io.StringIO()
         with Gateway(self.cluster.address) as gateway, redirect_stdout(told), redirect_stderr(told):
@@ -88,7 +89,7 @@ class Person:
         return told.getvalue()
 
     def script_here(self, *lines: str) -> str:
-        """Run a script in this process, and return its output. Every command must succeed."""
+        """Run a script in the current process, and return its output. Every command must succeed."""
         return self.here(said="\n".join(lines))
 
     def output(self, *words: str) -> bytes:
@@ -98,7 +99,7 @@ class Person:
         return ran.stdout
 
     def script(self, *lines: str) -> str:
-        """Run a script in one process, and return its output. Every command must succeed."""
+        """Run a script in a single subprocess, and return its output. Every command must succeed."""
         return self.shell(said="\n".join(lines))
 
     def sign_in(self, *words: str, attempts: int = 0) -> str:
@@ -128,7 +129,7 @@ class Person:
         return path
 
     def codes(self, email: str = r"\S+") -> list[str]:
-        """Return all codes that the gateway has sent so far. `email`: only those for this address."""
+        """Return all sign-in codes that the gateway has sent so far, optionally only those for `email`."""
         return re.findall(rf"OTP code for {email}: (\d{{6}}) ", self.cluster.gateway.out.read_text())
 
     def _command(self, *words: str) -> list[str]:
@@ -139,10 +140,10 @@ class Person:
 
 
 class Terminal(Spawn):
-    """A terminal in which one command runs.
+    """A terminal that runs one command.
 
-    It does not use pexpect's own class, which forks the process. The tests' process uses gRPC, and a fork of it may
-    abort before it starts the command.
+    This avoids pexpect's own spawn class, which forks. The test process uses gRPC, so a forked child may abort before
+    it starts the command.
     """
 
     def __init__(self, command: list[str], folder: Path, environment: dict[str, str]) -> None:
@@ -155,17 +156,17 @@ class Terminal(Spawn):
         super().__init__(ours, encoding="utf-8", timeout=PATIENCE_S)
 
     def give(self, command: str) -> None:
-        """Type a command when the prompt of the root folder has appeared. Use this only without colours."""
+        """Wait for the root folder's prompt, then type a command. This only works with colours turned off."""
         self.expect_exact("/>")
         self.sendline(command)
 
     def leave(self) -> int:
-        """Press Ctrl-D, wait until the command has ended, and return its exit code."""
+        """Press Ctrl-D, wait for the command to exit, and return its exit code."""
         self.send("\x04")
         return self.left()
 
     def left(self) -> int:
-        """Wait until the command has ended, and return its exit code."""
+        """Wait for the command to exit, and return its exit code."""
         self.expect(pexpect.EOF)
         self.close()
         return self._process.wait(PATIENCE_S)

@@ -1,7 +1,7 @@
-"""A phone's folders for the page, with a model of what its gallery shows.
+"""Simulate a phone's folders for the web app, with a model of what the phone's gallery shows.
 
-The folders are real ones, in the browser's own file system. No test can press in the system's dialogs, so a script
-answers them: it returns the folder that the test has named, and refuses the permission for those that are locked.
+The folders are real folders in the browser's private file system. Tests can't interact with system dialogs, so a script
+stands in for them: it returns the folder that the test has chosen, and denies permission for locked folders.
 """
 
 from __future__ import annotations
@@ -47,12 +47,15 @@ DELETE = """async (path) => {
 @dataclass(frozen=True)
 class Photo:
     content: bytes
-    # The gallery shows the photo on this day.
+    # The date under which the gallery shows the photo.
     day: date
 
 
 class Phone:
-    """`photos` has the gallery's photos by their paths. Every file's time of change is when the test wrote it."""
+    """A simulated phone.
+
+    `photos` maps paths to the gallery's photos. Each file's modification time is the time when the test wrote it.
+    """
 
     def __init__(self, tab: Tab) -> None:
         self.tab = tab
@@ -62,19 +65,19 @@ class Phone:
         tab.page.goto("/")
 
     def take(self, folder: str, day: date) -> str:
-        """Add a photo as a camera does, with its day in its name and its tags. Return its path."""
+        """Add a photo as a camera would, with the date in both its name and its EXIF tags. Return its path."""
         return self._add(f"{folder}/IMG_{day:%Y%m%d}_{next(self._numbers)}.jpg", day, is_tagged=True)
 
     def receive(self, folder: str, day: date) -> str:
-        """Add a photo as WhatsApp does, with its day only in its name. Return its path."""
+        """Add a photo as WhatsApp would, with the date only in its name. Return its path."""
         return self._add(f"{folder}/IMG-{day:%Y%m%d}-WA{next(self._numbers)}.jpg", day, is_tagged=False)
 
     def copy_old(self, folder: str, day: date) -> str:
-        """Add a photo from another device, with its day only in its tags. Return its path."""
+        """Add a photo from another device, with the date only in its EXIF tags. Return its path."""
         return self._add(f"{folder}/DSC_{next(self._numbers)}.jpg", day, is_tagged=True)
 
     def edit(self, path: str) -> None:
-        """Change a photo, but not its name, size or day."""
+        """Change a photo's content, keeping its name, size and date."""
         photo = self.photos[path]
         self.photos[path] = Photo(photo.content[:-4] + next(self._numbers).to_bytes(4), photo.day)
         self.write({path: self.photos[path].content})
@@ -84,21 +87,21 @@ class Phone:
         self.tab.page.evaluate(DELETE, path)
 
     def write(self, files: dict[str, bytes]) -> None:
-        """Write files by their paths, without adding them to `photos`."""
+        """Write files, given as a map from path to content, without adding them to `photos`."""
         self.tab.page.evaluate(WRITE, {path: base64.b64encode(content).decode() for path, content in files.items()})
 
     def set_locked(self, folder: str, *, is_locked: bool) -> None:
-        """Let the browser refuse or allow the reading of a top folder."""
+        """Make the browser deny or grant read access to a top-level folder."""
         self.tab.page.evaluate(
             "([key, text]) => localStorage[key] = text", [f"locked {folder}", "yes" if is_locked else ""]
         )
 
     def pick(self, folder: str) -> None:
-        """Name the top folder that the person chooses in the next dialog."""
+        """Set the top-level folder that the user will choose in the next dialog."""
         self.tab.page.evaluate("(name) => localStorage.picked = name", folder)
 
     def send_offered(self) -> None:
-        """Agree to what the backup offers, if it offers anything, and wait until it has ended."""
+        """Start the backup if it offers any files, and wait for it to finish."""
         page = self.tab.page
         button = page.get_by_role("main").get_by_role("button", name=self.tab.say("Back up"), exact=True)
         outcome = page.locator(".backup .note.ok")
@@ -108,7 +111,7 @@ class Phone:
         expect(outcome).to_be_visible()
 
     def _add(self, path: str, day: date, *, is_tagged: bool) -> str:
-        # The last four bytes make each content unique, also among photos of one size.
+        # The last four bytes make each photo's content unique, even among photos of the same size.
         taken = f"{day:%Y:%m:%d} 18:30:00" if is_tagged else None
         number = next(self._numbers)
         self.photos[path] = Photo(jpeg(taken, size=(64, 48), seed=number) + number.to_bytes(4), day)

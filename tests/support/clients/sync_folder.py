@@ -1,4 +1,4 @@
-"""Keep a local folder in sync with a drive by the desktop app's own engine, `nextcloudcmd`."""
+"""Sync a local folder with a drive using `nextcloudcmd`, the desktop app's sync engine."""
 
 from __future__ import annotations
 
@@ -21,20 +21,21 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
 
 SYNC_S = 120
-OWN_FILES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # the beginnings of the app's journal and log
+OWN_FILES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # prefixes of the app's journal and log
 
 
 def each_app(test: Callable[..., None]) -> Callable[..., None]:
-    """Run a test with `app`: the installed program, and the current one that scripts/sync_app.sh unpacks."""
+    """Parametrise a test over `app`: the installed version, and the current one from scripts/sync_app.sh."""
     current = os.environ.get("TEST_SYNC_APP", "/var/tmp/cloudgrpc-sync-app") + "/nextcloudcmd"
     return pytest.mark.parametrize("app", ["nextcloudcmd", current], ids=["installed", "current"])(test)
 
 
 class SyncFolder:
-    """A computer with a key of its own, which syncs the whole drive into `path`.
+    """A computer with its own access key that syncs the whole drive into `path`.
 
-    The app notices a change by size and whole seconds, and waits with a file that was changed a moment ago. So `write`
-    gives every content a time of its own in the past. The app hangs if all known files are gone locally: keep one.
+    The app detects changes by file size and modification time in whole seconds, and postpones files that have only just
+    changed. `write` therefore gives each write a distinct time in the past. The app hangs if all the files it knows
+    about are deleted locally, so always keep at least one.
     """
 
     _clock_s = 1_700_000_000
@@ -47,12 +48,12 @@ class SyncFolder:
         self.sign_in()
 
     def sign_in(self) -> None:
-        """Get a new key, as is needed after a restore."""
+        """Get a new access key, which is necessary after a restore."""
         self.key = self.user.add_key(secrets.token_hex(4), for_device=True).key
 
     def try_sync(self) -> bool:
-        """Sync once, and return whether the app reports success. Its output is then in `log`."""
-        for journal in self.path.glob(".sync_*.db"):  # otherwise a file that has failed waits 25 s for its next try
+        """Sync once, and return whether the app reported success. The app's output is stored in `log`."""
+        for journal in self.path.glob(".sync_*.db"):  # otherwise a failed file isn't retried for 25 s
             with closing(sqlite3.connect(journal)) as database, database:
                 database.execute("DELETE FROM blacklist")
         words = ["--non-interactive", "-h", "-u", self.user.email, "-p", self.key]
@@ -70,14 +71,14 @@ class SyncFolder:
         return self._running.returncode == 0
 
     def kill(self) -> None:
-        """End the sync that is running."""
+        """Kill the running sync."""
         self._running.kill()
 
     def sync(self) -> None:
         assert self.try_sync(), "\n".join(line for line in self.log.splitlines() if "[ info" not in line)[-3000:]
 
     def write(self, name: str, content: bytes) -> None:
-        """Create or replace a file, with its folders."""
+        """Create or replace a file, creating its parent folders if necessary."""
         file = self.path / name
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(content)
@@ -85,6 +86,6 @@ class SyncFolder:
         os.utime(file, (self._clock_s, self._clock_s))
 
     def files(self) -> dict[str, bytes]:
-        """Return the content of every file by its path, without the app's own."""
+        """Return each file's content by path, excluding the app's own files."""
         found = (one for one in self.path.rglob("*") if one.is_file() and not one.name.startswith(OWN_FILES))
         return {one.relative_to(self.path).as_posix(): one.read_bytes() for one in found}

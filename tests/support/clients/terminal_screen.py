@@ -41,8 +41,8 @@ class Screen:
     def enter(self, until: str) -> None:
         """Press Enter, and wait until the screen shows the text `until` and a new prompt.
 
-        The screen is cleared first. Always wait for the prompt, because the terminal itself would handle keys that are
-        typed earlier.
+        The screen is cleared first. Always wait for the prompt, because any keys typed before it appears would be
+        handled by the terminal itself.
         """
         self._screen.reset()
         self.terminal.send("\r")
@@ -63,7 +63,7 @@ class Screen:
     def _wait(self, is_there: Callable[[], bool], what: str) -> None:
         def has_come() -> bool:
             with suppress(pexpect.TIMEOUT):
-                for _ in range(100):  # a program that keeps drawing must not outlast the limit
+                for _ in range(100):  # bounded, so constant redrawing can't bypass the timeout
                     if is_there():
                         return True
                     self._stream.feed(self.terminal.read_nonblocking(65536, timeout=0.2))

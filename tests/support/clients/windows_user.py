@@ -1,4 +1,4 @@
-"""Run Python for Windows under Wine, as a user of Windows runs the shell and programs."""
+"""Run Python for Windows under Wine, to use the shell and run programs as a Windows user would."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def windows_path(path: Path) -> str:
 
 
 class Wine:
-    """One installation of Windows. Close it, to end its processes."""
+    """A Windows installation. Close it to kill its processes."""
 
     def __init__(self, folder: Path) -> None:
         self.program = installed("/usr/lib/wine/wine64", "wine64", "wine")
@@ -43,11 +43,11 @@ class Wine:
         self.environment = {key: value for key, value in clean_environment().items() if not key.startswith(unwanted)}
         self.environment |= {
             "HOME": str(folder),
-            "LC_ALL": "C.UTF-8",  # how Wine writes names on this disk; programs still get the code page 1252
+            "LC_ALL": "C.UTF-8",  # encoding of file names on disk; programs still get code page 1252
             "PYTHONPATH": f"{windows_path(ROOT)};{windows_path(PACKAGES)}",
             "PYTHONSAFEPATH": "1",
             "WINEDEBUG": "-all",
-            "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe=",  # no offers to download .NET and a browser
+            "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe=",  # don't offer to download .NET or a browser
             "WINEPATH": windows_path(PYTHON.parent),
             "WINEPREFIX": str(self.prefix),
         }
@@ -60,13 +60,13 @@ class Wine:
         self._quietly(self._server, "--wait")
 
     def _quietly(self, *command: str) -> None:
-        # The services that Wine starts would keep a pipe open.
+        # Don't use pipes, because the services that Wine starts would keep them open.
         quiet = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.DEVNULL)
         subprocess.run(command, env=self.environment, timeout=TIMEOUT_S, check=False, **quiet)
 
 
 class WindowsUser:
-    """A user who is signed in, with a working folder. Other tests' users lose their sign-in."""
+    """A signed-in user with a working folder. Creating one signs out the users of other tests."""
 
     def __init__(self, wine: Wine, user: User, folder: Path) -> None:
         self.user = user
@@ -84,7 +84,7 @@ class WindowsUser:
         return subprocess.Popen([*self._python, *words], cwd=self.folder, env=self.environment, **pipes)
 
     def python(self, *words: str, said: bytes = b"", exit_code: int = Exit.OK) -> tuple[bytes, str]:
-        """Run Python to its end, check the exit code, and return stdout and stderr."""
+        """Run Python to completion, check the exit code, and return stdout and stderr."""
         with self.start(*words) as process:
             try:
                 out, err = process.communicate(said, TIMEOUT_S)
@@ -95,7 +95,7 @@ class WindowsUser:
         return out, told
 
     def run(self, *words: str, said: str = "", exit_code: int = Exit.OK) -> str:
-        """Run `cloudgrpc`, and return all that it printed, which must be UTF-8."""
+        """Run `cloudgrpc` and return all of its output, which must be UTF-8."""
         out, err = self.python("-m", "cloudgrpc", *words, said=said.encode(), exit_code=exit_code)
         return (out.decode() + err).replace("\r\n", "\n")
 
@@ -103,7 +103,7 @@ class WindowsUser:
         return self.run("shell", said="\r\n".join(lines), exit_code=exit_code)
 
     def program(self, code: str) -> None:
-        """Run a program, which checks its own results."""
+        """Run Python code that checks its own results."""
         self.python("-", said=textwrap.dedent(code).encode())
 
     def write(self, name: str, data: bytes) -> Path:

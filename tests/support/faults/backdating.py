@@ -1,7 +1,7 @@
-"""Make leases, grace periods and heartbeats seem old by changing their times in the database, so that no test waits.
+"""Backdate leases, grace periods and heartbeats in the database, so that tests don't have to wait for them.
 
-Short timeouts would fail on a busy machine, which may pause a process for seconds. So tests use long timeouts, and
-change the stored times.
+Short timeouts would be flaky on a busy machine, which may pause a process for several seconds. Instead, tests use long
+timeouts and change the stored timestamps.
 """
 
 from __future__ import annotations
@@ -18,32 +18,32 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
 
 YEAR_US = 365 * 86_400 * 1_000_000
-# Tables and columns with the start of the grace period.
+# The (table, column) pairs that record when a grace period started.
 AGING = [("chunk", "unreferenced_at"), ("stray", "first_seen_at")]
 
 
 def execute(cluster: Cluster, *statements: str) -> None:
-    """Change the metadata directly in the database, without the gateway. Each statement is a separate transaction."""
+    """Run statements directly on the metadata database, each in its own transaction."""
     for statement in statements:
         with cluster.transaction("rw") as cursor:
             cursor.execute(statement)
 
 
 def end_leases(cluster: Cluster) -> None:
-    """Delete the leases of a killed gateway. Otherwise the next gateway would wait until they expire."""
+    """Delete a killed gateway's leases, so that the next gateway doesn't have to wait for them to expire."""
     execute(cluster, "DELETE FROM lease")
 
 
 def wait_offline(cluster: Cluster, *nodes: str) -> None:
-    """Wait until the gateway counts these nodes as offline. They must be stopped already.
+    """Wait until the gateway marks these nodes offline. They must already be stopped.
 
-    Their last heartbeats are changed to be old, so this is quick.
+    This is fast because it backdates their last heartbeats.
     """
 
     def are_offline() -> bool:
         if not (left := set(nodes) & set(cluster.online())):
             return True
-        # Repeat this, because a last heartbeat may still arrive.
+        # Backdate on every poll, because a final heartbeat may still arrive.
         execute(cluster, *(f"UPDATE node SET last_heartbeat_at = 1 WHERE node_id = '{node}'" for node in left))
         return False
 
@@ -51,10 +51,10 @@ def wait_offline(cluster: Cluster, *nodes: str) -> None:
 
 
 def wait_collected(cluster: Cluster, predicate: Callable[[], object], what: str) -> None:
-    """Wait until `predicate` returns true. Until then, garbage collection deletes files without a grace period."""
+    """Wait until `predicate` returns true, letting garbage collection skip grace periods in the meantime."""
 
     def collected() -> object:
-        # A deadlock with the garbage collection, which then tries again.
+        # This can deadlock with garbage collection, in which case it's retried.
         with suppress(psycopg2.errors.DeadlockDetected):
             end_graces(cluster)
         return predicate()
@@ -63,12 +63,12 @@ def wait_collected(cluster: Cluster, predicate: Callable[[], object], what: str)
 
 
 def end_graces(cluster: Cluster) -> None:
-    """End the grace periods of unused chunks and unknown files.
+    """Expire the grace periods of unused chunks and unknown files.
 
-    Skip a chunk until every online node was inventoried after its last use: its row must outlive its files. Skip chunks
-    that were only planned.
+    A chunk is skipped until every online node has been inventoried since its last use, because its row must outlive its
+    files. Chunks that were only planned are also skipped.
     """
-    lately = time.time_ns() // 1000 - YEAR_US // 2  # times before this were already changed
+    lately = time.time_ns() // 1000 - YEAR_US // 2  # anything earlier has already been backdated
     looked_at = "(SELECT min(coalesce(inventory_at, 0)) FROM node WHERE is_online)"
     execute(
         cluster,
@@ -79,9 +79,9 @@ def end_graces(cluster: Cluster) -> None:
 
 
 def turn(cluster: Cluster, chunk_id: str, by_us: int) -> None:
-    """Make an unused chunk or an unknown file seem older by `by_us` microseconds.
+    """Backdate an unused chunk or an unknown file by `by_us` microseconds.
 
-    Wait first until the gateway has recorded that the chunk is unused or the file unknown.
+    This first waits for the gateway to record that the chunk is unused or that the file is unknown.
     """
     which = f"WHERE chunk_id = '{chunk_id}'"
 
@@ -93,9 +93,9 @@ def turn(cluster: Cluster, chunk_id: str, by_us: int) -> None:
 
 
 def move_postgres_clock(cluster: Cluster, ahead_s: float) -> None:
-    """Set the clock of the cluster's database. The first call must precede the gateway's start."""
+    """Set the clock of the cluster's database. The first call must be made before the gateway starts."""
     path = "SET search_path = public, pg_catalog"
-    # ALTER DATABASE affects only later sessions, but a pooler lends this one to the gateway, too.
+    # ALTER DATABASE only affects later sessions, but a connection pooler may hand this session to the gateway too.
     execute(cluster, path, f"ALTER DATABASE {cluster.database.name} {path}", postgres_clock(ahead_s))
 
 

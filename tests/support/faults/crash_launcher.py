@@ -40,7 +40,7 @@ _counted: dict[str, int] = {}
 
 
 def reach(moment: str) -> None:
-    """Kill this process if the file asks for it. `moment`: for example "after put"."""
+    """Kill this process if the `ORDERS` file names this crash point, for example "after put"."""
     try:
         orders = ORDERS.read_text()
     except FileNotFoundError:
@@ -76,14 +76,14 @@ def around_async(function: Callable[..., Any], name_of: Callable[..., str]) -> C
 
 
 def transaction_name(_database: Database, function: Callable[..., Any], *_: object) -> str:
-    # A backup may run at any moment, and its transactions have the same names as those of an upload.
+    # A backup may run at any time, and its transactions have the same names as an upload's.
     if function in (node_backups.begin, node_backups.finish):
         return "backup"
     return (function.func if isinstance(function, functools.partial) else function).__name__
 
 
-# Wrap each function where its callers find it. A transaction is committed only when Database.run returns, so that is
-# wrapped instead of the transaction's function.
+# Patch each function where its callers look it up. A transaction isn't committed until `Database.run` returns, so wrap
+# that method rather than the transaction function.
 Database.run = around_async(Database.run, transaction_name)  # type: ignore[method-assign]
 ReplicatedStore.put = around_async(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
 RemoteStore.put = around_async(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]

@@ -1,4 +1,4 @@
-"""Run a node that finds the boot ID of another machine."""
+"""Run a node that reads a different boot ID, as if it were on another machine."""
 
 from __future__ import annotations
 

@@ -26,13 +26,13 @@ def cut(data: bytes) -> Iterator[bytes]:
 
 
 def copies_made_at(cluster: Cluster) -> list[int]:
-    """Return for each copy that repair made when its batch was recorded."""
+    """Return a timestamp for each copy made by repair: the time when its batch was recorded."""
     batches = cluster.rows("SELECT at, details FROM event WHERE kind = 'copy.made'")
     return [at for at, details in batches for _ in range(json.loads(details)["copies"])]
 
 
 def failures_of(cluster: Cluster, node: str) -> int:
-    """Return how many calls for chunks to this node failed, by the gateway's log."""
+    """Return the number of failed chunk requests to this node, according to the gateway's log."""
     return cluster.gateway.err.read_text().count(f"{node} failed on chunk")
 
 

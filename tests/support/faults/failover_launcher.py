@@ -1,4 +1,4 @@
-"""Run a gateway as `sandbox_launcher` does, for which a drive of a few files is large enough to keep totals."""
+"""Run a gateway like `sandbox_launcher`, but with audit ranges small enough to keep totals for just a few files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Run the program as if each round of the backups had begun just before the drive became read-only."""
+"""Run the program as if every backup run had started just before the server became read-only."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Make a real node lie, by changing its folder while it runs."""
+"""Make a real node lie about its chunks, by changing its folder while it's running."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ EMPTY_CHUNK = HEADER.pack(MAGIC, VERSION, FLAGS, 0, bytes.fromhex(checksum_of(b"
 
 
 def plant(cluster: Cluster, node: str, chunk_ids: Iterable[str]) -> None:
-    """Put well-formed but empty chunks under these IDs, so that the node's list of files looks complete."""
+    """Write well-formed but empty chunks with these IDs, so that the node's file list looks complete."""
     folder = cluster.node_folder(node)
     for chunk_id in chunk_ids:
         (folder / "planted").write_bytes(EMPTY_CHUNK)
@@ -28,7 +28,7 @@ def plant(cluster: Cluster, node: str, chunk_ids: Iterable[str]) -> None:
 
 @contextmanager
 def keeping_nothing(cluster: Cluster, node: str) -> Iterator[None]:
-    """Empty each chunk that the node has or gets, and give it files that nobody has stored."""
+    """Keep emptying every chunk that the node has or receives, and add chunk files that no one stored."""
     unknown, over = [secrets.token_hex(16) for _ in range(20)], threading.Event()
 
     def lie() -> None:

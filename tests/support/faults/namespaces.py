@@ -1,13 +1,16 @@
-"""Build a small internet of network namespaces, with lines that are slow, far, behind NAT, cut or renumbered.
+"""Build a small internet out of network namespaces.
+
+Its connections can be slow, have high latency, be behind NAT, be cut, or change address.
 
   host ---------------- backbone ---------------- router ---- host behind NAT
   10.0.N.2      10.0.N.1        10.0.M.1    10.0.M.2      192.168.1.2
 
-The namespaces have no names and no link to the machine's own network, so runs cannot collide. Each is held by a
-process that ends with the test's process, even after `kill -9`, and the kernel then removes it with all its devices.
+The namespaces are unnamed and aren't linked to the machine's own network, so test runs can't collide. Each namespace is
+kept alive by a process that exits with the test process, even after `kill -9`. The kernel then removes the namespace
+and all its devices.
 
-The addresses exist only inside. The test's own process must not call them: it uses `Internet.forward`, and starts
-programs with `Namespace.prefix`.
+The addresses only exist inside the namespaces, so the test process must not connect to them. Use `Internet.forward`
+instead, and start programs with `Namespace.prefix`.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ T = TypeVar("T")
 
 CLONE_NEWNET = 0x40000000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
-HOME_ADDRESS, HOME_ROUTER = "192.168.1.2", "192.168.1.1"  # the same in every home, as in real ones
+HOME_ADDRESS, HOME_ROUTER = "192.168.1.2", "192.168.1.1"  # the same on every home network, as in real life
 PHONE_ADDRESS = "192.168.1.3"
 
 NAT = """
@@ -77,18 +80,18 @@ class Namespace:
             (pytest.fail if os.environ.get("CI") else pytest.skip)("needs root, to create network namespaces")
         self.pid = self._holder.pid
         self._path = Path(f"/proc/{self.pid}/ns/net")
-        self.prefix = [installed("nsenter"), f"--net={self._path}"]  # put before a command to run it here
+        self.prefix = [installed("nsenter"), f"--net={self._path}"]  # prepend to a command to run it here
         self.sh("ip link set lo up")
 
     def sh(self, script: str, text: str = "") -> str:
-        """Run shell commands here, with `text` as input, and return their output."""
+        """Run shell commands in this namespace, with `text` as stdin, and return their output."""
         command, environment = [*self.prefix, "sh", "-ec", script], {**os.environ, "PATH": search_path()}
         done = subprocess.run(command, input=text, env=environment, capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"{script}: {done.stderr}"
         return done.stdout
 
     def call(self, function: Callable[[], T]) -> T:
-        """Call a function in a thread that has entered this namespace. Sockets that it creates belong here."""
+        """Call a function in a thread inside this namespace, so that any sockets it creates belong to it."""
 
         def entered() -> T:
             with self._path.open("rb") as namespace:
@@ -109,9 +112,10 @@ class Traffic(NamedTuple):
 
 
 class Host:
-    """A machine and its line. `inside` runs its programs, and `address` is the one that the internet sees.
+    """A machine and its internet connection.
 
-    `edge` has that address. Behind NAT, it is the router.
+    `inside` is the namespace that runs its programs, and `address` is its public address. `edge` is the namespace that
+    has that address, which is the router if the host is behind NAT.
     """
 
     def __init__(self, backbone: Namespace, number: int, edge: Namespace, inside: Namespace) -> None:
@@ -126,42 +130,42 @@ class Host:
         return f"10.0.{self._number}.{self._last_byte}"
 
     def limit(self, mbit_s: float) -> None:
-        """Limit the line in each direction. It queues 300 ms of traffic, as a home router does."""
+        """Limit the bandwidth in each direction. Up to 300 ms of traffic is queued, as on a home router."""
         bucket = f"root tbf rate {mbit_s}mbit burst 32k latency 300ms"
         self.edge.sh(f"tc qdisc replace dev wan {bucket}")
         self._backbone.sh(f"tc qdisc replace dev {self._device} {bucket}")
 
     def traffic(self) -> Traffic:
-        """Return what has passed the line so far, in both directions together."""
+        """Return the connection's total traffic so far, adding up both directions."""
         counters = [int(word) for word in self.edge.sh("grep wan: /proc/net/dev").partition(":")[2].split()]
         received, sent = counters[:8], counters[8:]
         return Traffic(size_bytes=received[0] + sent[0], packets=received[1] + sent[1])
 
     def cut(self) -> None:
-        """Drop all packets in both directions, without telling either side."""
+        """Silently drop all packets in both directions."""
         self._mark("add", "cut")
 
     def mend(self) -> None:
         self._mark("delete", "cut")
 
     def close_inbound(self) -> None:
-        """Drop attempts to connect to this host. Open connections and its own new ones go on working."""
+        """Drop new inbound connections. Existing connections and new outbound ones keep working."""
         self._mark("add", "closed")
 
     def open_inbound(self) -> None:
         self._mark("delete", "closed")
 
     def forward_port(self, public_port: int, port: int) -> None:
-        """Let the router of a host behind NAT forward a port to it."""
+        """Set up port forwarding on the router of a host behind NAT."""
         self.edge.sh(f"nft add rule ip nat inbound iifname wan tcp dport {public_port} dnat to {HOME_ADDRESS}:{port}")
 
     def change_address(self) -> None:
-        """Take a new public address. Open connections fall silent."""
+        """Switch to a new public address. Open connections silently stop working."""
         self._last_byte = self._last_byte + 1 if self._last_byte < 254 else 2
         self._take_address()
 
     def change_home_address(self, address: str) -> None:
-        """Give a host behind NAT another address on its home network, as its router may."""
+        """Give a host behind NAT a new address on its home network, as its router might."""
         self.inside.sh(
             f"ip -4 address flush dev lan; ip address add {address}/24 dev lan; ip route add default via {HOME_ROUTER}"
         )
@@ -174,11 +178,11 @@ class Host:
 
     def _mark(self, verb: str, fault: str) -> None:
         element = f"element ip faults {fault} {{ {self._device} }}"
-        self._backbone.sh("nft -f -", f"add {element}\n{verb} {element}\n")  # adding first lets `delete` be repeated
+        self._backbone.sh("nft -f -", f"add {element}\n{verb} {element}\n")  # add first, so that deletes are idempotent
 
 
 class Internet:
-    """Hosts that reach each other through a backbone. Without root, the test is skipped, or fails if `CI` is set."""
+    """Hosts connected through a backbone. Without root, the test is skipped, or fails if `CI` is set."""
 
     def __init__(self) -> None:
         for program in ("ip", "tc", "nft"):
@@ -195,9 +199,10 @@ class Internet:
         self._closing.close()
 
     def host(self, *, nat: bool = False, mbit_s: float = 0, round_trip_ms: float = 0, loss: float = 0) -> Host:
-        """Add a host. `nat`: behind a router that forwards no port. `mbit_s`: 0 for no limit.
+        """Add a host.
 
-        `loss`: the share of packets that a line with a round trip loses in each direction.
+        `nat`: put the host behind a router that doesn't forward any ports. `mbit_s`: the bandwidth, or 0 for no limit.
+        `loss`: the fraction of packets lost in each direction, which only applies if `round_trip_ms` is set.
         """
         self._hosts += 1
         device, edge = f"line{self._hosts}", self._router() if nat else self._namespace()
@@ -216,7 +221,7 @@ class Internet:
         return self._device_at_home(host.edge, PHONE_ADDRESS)
 
     def forward(self, port: int, host: Host) -> Line:
-        """Let the test's own process reach a port of a host's loopback address, under the same address and port."""
+        """Expose a port on a host's loopback address to the test process, at the same address and port."""
         line = Line(port, port, connect=lambda: host.inside.call(lambda: socket.create_connection((HOST, port))))
         return self._closing.enter_context(line)
 
@@ -245,14 +250,14 @@ class Internet:
 
 
 def _tun(name: str) -> int:
-    """Create a device whose packets this process reads and writes, and return its file descriptor."""
+    """Create a TUN device whose packets this process reads and writes, and return its file descriptor."""
     descriptor = os.open("/dev/net/tun", os.O_RDWR | os.O_CLOEXEC)
     fcntl.ioctl(descriptor, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
     return descriptor
 
 
 class _Delay:
-    """Pass packets between two devices after `delay_s`, or lose them, as netem does in kernels that have it."""
+    """Relay packets between two devices after `delay_s`, or drop them, like netem on kernels that have it."""
 
     def __init__(self, one: int, other: int, delay_s: float, loss: float) -> None:
         self._peers, self._delay_s, self._loss = {one: other, other: one}, delay_s, loss
@@ -268,7 +273,7 @@ class _Delay:
             os.close(descriptor)
 
     def _run(self) -> None:
-        waiting: deque[tuple[float, int, bytes]] = deque()  # when due, for which device, and the packet
+        waiting: deque[tuple[float, int, bytes]] = deque()  # due time, target device, packet
         poll = select.poll()
         for descriptor in self._peers:
             poll.register(descriptor, select.POLLIN)

@@ -1,4 +1,4 @@
-"""Run a gateway that accepts the payment sandbox although it uses PostgreSQL."""
+"""Run a gateway that allows the payment sandbox even on PostgreSQL."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Run a gateway that finds new events only if it is notified of them."""
+"""Run a gateway that only finds new events through notifications, rather than by polling."""
 
 from __future__ import annotations
 

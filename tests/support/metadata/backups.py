@@ -59,7 +59,7 @@ def back_up(meta: Meta) -> bytes:
 
 
 def journal_of(database: Meta) -> journal.Records:
-    """Return what a journal would hold now."""
+    """Return the records that a journal would contain if it were written now."""
     file = io.BytesIO()
     database.read(journal.write, file, "test", since_at=0)
     return records_in(file)
@@ -81,9 +81,9 @@ def restore(meta: Meta, data: bytes) -> restoring.Restored:
 
 @contextmanager
 def another(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterator[Meta]:
-    """Open a new database on this engine as the current one.
+    """Open a new database on this engine, and make it the current database.
 
-    Afterwards, the previous database is the current one again.
+    The previous database becomes current again afterwards.
     """
     before = DATABASE.obj
     settings = config.Database() if engine == "sqlite" else settings_of(request.getfixturevalue("postgres_database"))
@@ -97,7 +97,7 @@ def another(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterat
 
 
 def faults_of(meta: Meta, limit: int = consistency.PAGE) -> list[str]:
-    """Return every fault that the consistency check finds in the metadata, read in pages of `limit` rows."""
+    """Run the metadata consistency checks in pages of `limit` rows, and return every fault they find."""
     found = []
     for look in LOOKS:
         after = ""

@@ -1,10 +1,10 @@
-"""Store credentials directly in the metadata, for tests of what deletes them."""
+"""Store credentials directly in the metadata, for testing the operations that delete them."""
 
 from cloudgrpc.meta.accounts.models import AccessKey, Passkey
 
 
 def add_credentials(database, person):
-    """Give a person an access key and a passkey, which both have the account's ID as their own."""
+    """Give a user an access key and a passkey. Both use the account ID as their own ID."""
     account_id = person.account_id
     common = {"account": account_id, "created_at": 1}
     key = {"name": "app", "folder_id": "", "is_read_only": False, "is_by_operator": False}

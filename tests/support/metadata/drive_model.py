@@ -1,6 +1,6 @@
-"""A model of a drive in plain dictionaries, which is simple enough to be right, to compare with the real drive.
+"""A reference model of a drive, to compare with the real one. It uses plain dictionaries, so it's easy to get right.
 
-Every operation raises the error that the real one should raise, and then changes nothing.
+Each operation raises the same error that the real operation should raise, and changes nothing if it fails.
 """
 
 from __future__ import annotations
@@ -47,12 +47,12 @@ class Thing:
     entry_id: str
     owner: str
     name: str
-    parent: str | None  # None for a root folder, and for what lies in the trash
-    versions: dict[int, tuple[str, int]] | None = None  # of a file: (digest, size) by version number
+    parent: str | None  # None for root folders and trashed entries
+    versions: dict[int, tuple[str, int]] | None = None  # files only: (digest, size) by version number
     trashed_from: str | None = None
     deleted_by: str = ""
-    made_by: dict[int, str] = field(default_factory=dict)  # who uploaded each version, by its number
-    # The numbers of the shares that led to its folder when it was last deleted.
+    made_by: dict[int, str] = field(default_factory=dict)  # uploader by version number
+    # The numbers of the shares that gave access to the entry's folder when the entry was last deleted.
     shown_to: frozenset[int] = frozenset()
 
     @property
@@ -66,7 +66,7 @@ class Thing:
 
 @dataclass(frozen=True)
 class View:
-    """An entry as one person sees it, with that person's permission."""
+    """An entry as one user sees it, with that user's permission."""
 
     thing: Thing
     permission: str
@@ -77,24 +77,25 @@ class View:
 class Model:
     limits: Limits
     keep: int
-    roots: dict[str, str] = field(default_factory=dict)  # the id of the root folder, by person
+    roots: dict[str, str] = field(default_factory=dict)  # root folder ID by user
     quotas: dict[str, int] = field(default_factory=dict)
     things: dict[str, Thing] = field(default_factory=dict)
-    shares: dict[tuple[str, str], str] = field(default_factory=dict)  # the permission, by (entry id, grantee)
-    # Each share that was given has a number of its own, which it keeps when its permission changes.
+    shares: dict[tuple[str, str], str] = field(default_factory=dict)  # permission by (entry ID, grantee)
+    # Each share gets a unique number, which stays the same when its permission changes.
     share_numbers: dict[tuple[str, str], int] = field(default_factory=dict)
     share_count: int = 0
-    # What was restored elsewhere and may follow its folder, by entry id: who restored it, the folder, and its name.
+    # Entries that were restored to a different folder and may move back once their own folder is restored. Maps the
+    # entry ID to (user who restored it, original folder ID, name).
     displaced: dict[str, tuple[str, str, str]] = field(default_factory=dict)
 
     def join(self, person: str, root_id: str, quota: int) -> None:
         self.roots[person], self.quotas[person] = root_id, quota
         self.things[root_id] = Thing(root_id, person, "", None)
 
-    # Reading
+    # Queries
 
     def chain(self, entry_id: str) -> Iterator[Thing]:
-        """Yield the entry, its folder, and so on up to the top."""
+        """Yield the entry, followed by each of its ancestors."""
         following: str | None = entry_id
         while following is not None:
             thing = self.things[following]
@@ -105,7 +106,7 @@ class Model:
         return {thing.name: thing for thing in self.things.values() if thing.parent == folder_id}
 
     def below(self, entry_id: str) -> list[Thing]:
-        """Return the entry and everything below it. Each folder comes before its contents."""
+        """Return the entry and all its descendants, with each folder before its contents."""
         return [self.things[entry_id]] + [
             inner for held in self.held_by(entry_id).values() for inner in self.below(held.entry_id)
         ]
@@ -141,11 +142,11 @@ class Model:
         return [thing for thing in self.things.values() if thing.owner == person and self._is_trashed(thing)]
 
     def restorable(self, person: str) -> list[Thing]:
-        """Return the person's trash, and what they deleted in shared folders and may still restore."""
+        """Return the user's trash, plus entries they deleted from shared folders and can still restore."""
         return self.trash_of(person) + [one for one in self.things.values() if self._way_back(person, one)]
 
     def _way_back(self, person: str, thing: Thing) -> View | None:
-        """Return the nearest live folder above what a member deleted, if they may write to it."""
+        """Return the nearest live ancestor of an entry that a member deleted, if they can edit that folder."""
         if thing.owner == person or thing.deleted_by != person or not self._is_trashed(thing):
             return None
         if thing.trashed_from not in self.things:
@@ -162,12 +163,12 @@ class Model:
             self._is_trashed(top) and top.owner == person for top in self.chain(entry_id)
         )
 
-    # Changing
+    # Mutations
 
     def make_folder(self, person: str, parent_id: str, name: str) -> Callable[[str], None]:
-        """Return a function that adds the folder to the model once its real id is known.
+        """Return a callback that adds the folder to the model once its real ID is known.
 
-        Other operations that create entries do the same.
+        The other operations that create entries work the same way.
         """
         parent = self._writable(self._reach(person, parent_id))
         _refuse(not parent.is_folder, Missing)
@@ -290,9 +291,9 @@ class Model:
     def copy(
         self, person: str, entry_id: str, folder_id: str, name: str, *, replace: bool, expected: int | None
     ) -> Callable[[Callable[[str, str], str]], None]:
-        """Return a function that adds the copies to the model.
+        """Return a callback that adds the copies to the model.
 
-        Its argument returns the real id for a folder's id and a name.
+        The callback takes a function that looks up an entry's real ID from its folder ID and name.
         """
         source, target = self._reach(person, entry_id).thing, self._writable(self._reach_folder(person, folder_id))
         name = name or source.name
@@ -326,7 +327,7 @@ class Model:
         return made
 
     def restore_version(self, person: str, file_id: str, number: int, expected: int | None, first: int) -> int:
-        """`first`: the lowest number that the person may see."""
+        """Restore a previous version. `first` is the lowest version number that the user may see."""
         file = self._writable(self._reach_file(person, file_id))
         assert file.versions is not None
         self._check_version(file, expected)
@@ -397,7 +398,10 @@ class Model:
         _refuse(size > self.quotas[owner] - self.used(owner) + sum(its for _, its in yielding), QuotaExceeded)
 
     def _check_place(self, folder: Thing, name: str, thing: Thing | None = None) -> None:
-        """Check the depth and length of the new path, and of all paths below it if `thing` is moved or copied there."""
+        """Check the depth and length of the new path.
+
+        If `thing` is being moved or copied there, check the new paths of its descendants too.
+        """
         stem = "" if folder.parent is None else self.path(folder.entry_id)
         places = [f"{stem}/{name}"]
         if thing is not None:

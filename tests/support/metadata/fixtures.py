@@ -1,4 +1,4 @@
-"""Fixtures for the tests of the metadata, which run on SQLite and on a real PostgreSQL."""
+"""Fixtures for metadata tests, which run on both SQLite and a real PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def keyring() -> Iterator[None]:
-    """Encrypt new contents, as a cluster does by default."""
+    """Encrypt new content, as a cluster does by default."""
     sealing.bind(lambda: MASTER_KEYS)
     yield
     sealing.bind(None)
@@ -33,7 +33,7 @@ def keyring() -> Iterator[None]:
 
 @pytest.fixture
 def unsealed(keyring: None) -> None:
-    """Store new contents unencrypted, so that a stored chunk is exactly as long as its data."""
+    """Store new content unencrypted, so that a stored chunk is exactly as long as its data."""
     sealing.bind(None)
 
 
@@ -47,14 +47,17 @@ def settings(request: pytest.FixtureRequest, keyring: None) -> config.Database:
 
 @pytest.fixture(scope="session")
 def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
-    """Open one database for many tests. Each test empties it, which is ten times faster than creating a new one."""
+    """Open a database that many tests share.
+
+    Each test empties it, which is ten times faster than creating a new database.
+    """
     with fresh_meta(postgres, tmp_path_factory) as meta:
         yield meta
 
 
 @pytest.fixture(scope="session")
 def sqlite_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Create a SQLite file with the schema and no data, which the tests copy."""
+    """Create a SQLite file with the schema but no data, for tests to copy."""
     folder = tmp_path_factory.mktemp("schema")
     with opened(config.Database(), folder) as meta:
         meta.run(schema.migrate)
@@ -72,7 +75,7 @@ def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> I
         return
     meta = request.getfixturevalue("postgres_meta")
     DATABASE.initialize(meta.database.engine)  # an earlier test may have opened another database
-    # DELETE is faster than TRUNCATE, which creates new files. The role `replica` turns off the checks of foreign keys.
+    # DELETE is faster than TRUNCATE, which creates new files. The `replica` role disables foreign key checks.
     empty = [f"DELETE FROM {table._meta.table_name}" for table in TABLES]
     meta.sql("; ".join(["SET LOCAL session_replication_role = replica", *empty]))
     meta.run(schema.cluster_id)
@@ -81,7 +84,7 @@ def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> I
 
 @pytest.fixture
 def alice(database: Meta) -> Caller:
-    """An account in `database`. Tests with a real gateway take `user`."""
+    """Create an account in `database`. Tests with a real gateway use the `user` fixture instead."""
     return database.enroll()
 
 

@@ -1,4 +1,7 @@
-"""Generate the rows of many files by set-based SQL, on either engine. No node has their chunks."""
+"""Generate metadata rows for many files with set-based SQL, on either database engine.
+
+The files' chunks don't exist on any node.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from cloudgrpc.meta import bulk
 from cloudgrpc.meta.db import WRITER_CACHE_KIB, is_postgres, lift_timeouts
 from cloudgrpc.meta.models import DATABASE
 
-FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS for each file
+FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS is per file
 
 # IDs, digests and keys differ in each row, as real ones do. Otherwise a backup would compress too well.
 SERIES = """
@@ -38,14 +41,17 @@ ROWS = {
 
 
 def files(account_id: str, first: int, end: int, nodes: int) -> None:
-    """Add the files numbered from `first` to before `end`, with two copies on node1, node2, … Call in a transaction."""
+    """Add the files numbered from `first` up to, but not including, `end`.
+
+    Each chunk gets two copies, spread over node1, node2 and so on. Call this inside a transaction.
+    """
     lift_timeouts()
     if is_postgres():
-        DATABASE.execute_sql("SET LOCAL session_replication_role = replica")  # skips the slow checks of foreign keys
+        DATABASE.execute_sql("SET LOCAL session_replication_role = replica")  # skip the slow foreign key checks
     else:
         connection: Any = DATABASE.obj.connection()
         connection.create_function("md5", 1, lambda text: hashlib.md5(text.encode()).hexdigest(), deterministic=True)
-        connection.execute("PRAGMA cache_size = -1000000")  # random IDs touch every page of the indexes
+        connection.execute("PRAGMA cache_size = -1000000")  # random IDs touch every index page
     with bulk.keeping_stamps():
         for into, selected in ROWS.items():
             statement = f"INSERT INTO {into} {SERIES} SELECT {selected}"

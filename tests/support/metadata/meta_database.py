@@ -1,4 +1,4 @@
-"""Opens the metadata on either engine for tests, with short methods that create people, nodes and files."""
+"""Open a metadata database for tests on either engine, with helpers that create accounts, nodes and files."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ class Meta:
         return self.database.call(function, *args, **kwargs)
 
     def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run the function on a snapshot, as readers do."""
+        """Run the function on a read snapshot."""
         return asyncio.run(self.database.read(function, *args, **kwargs))
 
     def run_copying(self, request: Callable[[Draft | None], T]) -> T:
@@ -80,9 +80,10 @@ class Meta:
         return asyncio.run(LargeOperations(self.database, LIMITS, Jobs(self.database)).run_copying(request))
 
     def race(self, works: Iterable[Callable[[], Any]]) -> list[Any]:
-        """Run all functions at once, each in its own transaction. Return results and errors in the order of `works`.
+        """Run the functions concurrently, each in its own transaction.
 
-        On PostgreSQL all transactions are open before the first function runs, unless there are too few connections.
+        Return their results and exceptions in the order of `works`. On PostgreSQL, all transactions are opened before
+        the first function runs, unless there aren't enough connections.
         """
         line = list(works)
         start = threading.Barrier(len(line)) if self.is_postgres and len(line) <= meta_db.CONNECTIONS else None
@@ -107,7 +108,7 @@ class Meta:
         self.database.close()
 
     def digest(self) -> dict[str, list[tuple[Any, ...]]]:
-        """Return all stored rows by table, to compare them before and after a call."""
+        """Return all rows by table, so that a test can compare them before and after a call."""
         names = self.run(self.database.engine.get_tables)  # type: ignore[no-untyped-call]
         return {name: sorted(self.rows(f"SELECT * FROM {name}"), key=repr) for name in names}
 
@@ -115,13 +116,13 @@ class Meta:
         return self.run(Event.select().where(Event.kind == kind).count)
 
     def age(self, table: str, column: str, micros: int, where: str = "1 = 1") -> None:
-        """Move the times in a column back by `micros`, as if that much time had passed."""
+        """Move the timestamps in a column back by `micros`, as if that much time had passed."""
         self.sql(f"UPDATE {table} SET {column} = {column} - {micros} WHERE {where}")
 
-    # People
+    # Accounts
 
     def prove(self, email: str, peer: str = "peer") -> str:
-        """Verify an e-mail address, and return the digest of its proof."""
+        """Verify an email address, and return the digest of the verification proof."""
         return self.run(_prove, email, peer)
 
     def enroll(self, quota: int = GB) -> Caller:
@@ -137,12 +138,12 @@ class Meta:
         return self.run(work)
 
     def used(self, account_id: str) -> tuple[int, int]:
-        """Return the bytes used and the bytes reserved, as the account's row states them."""
+        """Return the used and reserved bytes recorded in the account's row."""
         account = self.run(Account.get_by_id, account_id)
         return account.used_bytes, account.reserved_bytes
 
     def counted(self, account_id: str) -> tuple[int, int]:
-        """Count the bytes used and the bytes reserved again, from the account's files and uploads."""
+        """Recalculate the used and reserved bytes from the account's files and uploads."""
         return self.run(_count, account_id)
 
     # Nodes
@@ -159,28 +160,28 @@ class Meta:
     # Files
 
     def begin(self, person: Caller, name: str, size: int, **options: Any) -> str:
-        """Begin an upload without planned chunks, and return its id."""
+        """Begin an upload with no planned chunks, and return its ID."""
         return self.run(_begin, upload_request(person, name, size, **options))
 
     def send(self, upload_id: str, position: int, length: int, on: Iterable[str] = ("pool",)) -> str:
-        """Store a chunk of the upload on these nodes, and return its id."""
+        """Record a chunk of the upload as stored on the given nodes, and return the chunk's ID."""
         return self.run(_send, upload_id, position, length, tuple(on))
 
     def commit(self, upload_id: str, quorum: int = 1, keep: int = KEEP) -> Answer:
         return self.run(committing.commit, upload_id, [], "blake3:00", quorum, keep)
 
     def put(self, person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
-        """Upload a file with chunks of these lengths to these nodes, and return its id."""
+        """Upload a file with the given chunk lengths to the given nodes, and return its ID."""
         return self.run(put_file, person, name, *lengths, on=on, parent_id=parent_id)
 
     def mkdir(self, person: Caller, name: str, parent_id: str = "") -> str:
-        """Create a folder, and return its id."""
+        """Create a folder, and return its ID."""
         return self.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
 
     def check_books(self, *people: Caller) -> None:
-        """Check the accounts' used bytes against a recount.
+        """Check the accounts' recorded storage usage against a recount.
 
-        Then sweep, and check that exactly the chunks of no file are unused.
+        Then sweep deleted entries, and check that a chunk is marked as unreferenced if and only if no file uses it.
         """
         for person in people:
             assert self.used(person.account_id) == self.counted(person.account_id)
@@ -197,7 +198,7 @@ class Meta:
         }
 
     def check_totals(self) -> None:
-        """Check the drives' totals and the photos' times of change against the rows that they follow from."""
+        """Check drive totals and photo modification times against the rows they're derived from."""
         query = """SELECT drive_total.* FROM drive_total JOIN account USING (account_id)
             WHERE root_id <> '' AND item_count <> 0"""
         kept = sorted(self.rows(query))
@@ -216,12 +217,12 @@ class Meta:
             pass
 
     def chunks_of(self, file_id: str) -> list[str]:
-        """Return the ids of the chunks of all versions of a file."""
+        """Return the chunk IDs of all versions of a file."""
         query = Extent.select(Extent.chunk).join(Version).where(Version.entry == file_id).order_by(Extent.position)
         return [chunk_id for (chunk_id,) in self.run(meta_db.rows, query)]
 
     def orphan(self, person: Caller, *, on: Iterable[str] = ("pool",)) -> str:
-        """Create a chunk that no file needs any more, and return its id."""
+        """Create a chunk that no file references any more, and return its ID."""
         file_id = self.put(person, f"gone{next(NUMBERS)}", 1, on=on)
         (chunk_id,) = self.chunks_of(file_id)
         self.run(changes.purge, person, file_id)
@@ -241,14 +242,14 @@ class Meta:
         return at
 
     def compare(self, node_id: str, *listed: str, listed_at: int | None = None, wanted: int = 1) -> orphans.Findings:
-        """Compare the list of all chunks on a node with the metadata, as one page."""
+        """Compare a node's full chunk list with the metadata, as a single page."""
         at = self.run(now) if listed_at is None else listed_at
         return self.run(orphans.compare_page, node_id, sorted(listed), ("", ""), at, wanted)
 
 
 @contextmanager
 def sealing_with(keys: MasterKeys | None) -> Iterator[None]:
-    """Use these master keys for a while. With None there is no master key, and new contents stay unencrypted."""
+    """Use these master keys temporarily. If `keys` is None, new content is stored unencrypted."""
     sealing.bind((lambda: keys) if keys else None)
     try:
         yield
@@ -257,14 +258,14 @@ def sealing_with(keys: MasterKeys | None) -> Iterator[None]:
 
 
 def shortages(factor: int, delay_us: int, limit: int) -> list[Shortage]:
-    """Survey all copies, and return the chunks that have too few."""
+    """Survey all copies, and return the under-replicated chunks."""
     return copies.short(spread.look(factor, delay_us), limit)
 
 
 def put_file(person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
-    """Do as `Meta.put`, inside a transaction."""
+    """Upload a file like `Meta.put`, but inside the current transaction."""
     upload_id = _begin(upload_request(person, name, sum(lengths), parent_id=parent_id))
-    # One call records all chunks, because PostgreSQL gets slower with each update of one row in one transaction.
+    # Record all chunks in one call, because PostgreSQL slows down each time a transaction updates the same row.
     stored = [_planned_chunk(upload_id, position, length, tuple(on)) for position, length in enumerate(lengths)]
     uploads.receive(upload_id, stored, [], HOUR)
     return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
@@ -284,7 +285,7 @@ def upload_request(
 
 
 def plan(upload_id: str, planned: Planned) -> None:
-    """Record the id of a chunk before it is sent, as `beginning.begin` and `uploads.receive` do."""
+    """Record a chunk's ID before the chunk is sent, as `beginning.begin` and `uploads.receive` do."""
     uploads.plan(upload_id, [planned])
 
 
@@ -336,14 +337,14 @@ def _send(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> st
 
 
 def _planned_chunk(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> Stored:
-    """Plan a new chunk, and return the receipt that says that these nodes have stored it."""
+    """Plan a new chunk, and return an acknowledgement that the given nodes have stored it."""
     chunk_id = new_id()
     plan(upload_id, Planned(position, chunk_id))
     return Stored(chunk_id, length, f"sum-{chunk_id}", on)
 
 
 def _once_all_are_there(work: Callable[[], Any], start: threading.Barrier | None) -> Callable[[], Any]:
-    waits = [start] if start else []  # a transaction that is retried must not wait again
+    waits = [start] if start else []  # a retried transaction must not wait again
 
     def run() -> Any:
         if waits:
@@ -354,7 +355,7 @@ def _once_all_are_there(work: Callable[[], Any], start: threading.Barrier | None
 
 
 def _count(account_id: str) -> tuple[int, int]:
-    """Count an account's bytes. Permanently deleted entries do not count, although their rows may still exist."""
+    """Count an account's bytes, ignoring permanently deleted entries even if their rows still exist."""
     kept = (Entry.account == account_id) & Entry.parent.is_null() & Entry.purged_at.is_null()
     open_uploads = Upload.select().where((Upload.account == account_id) & (Upload.state == "open"))
     return sum(tree.bytes_below(kept).values()), sum(one.size_bytes for one in open_uploads)

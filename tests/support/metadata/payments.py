@@ -1,6 +1,6 @@
-"""Runs the payment actions without a gateway, on a real database and against the payment sandbox.
+"""Run the payment actions without a gateway, using a real database and the payment sandbox.
 
-A test can simulate a crash before and after every effect.
+A test can simulate a crash before or after any side effect.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ PLENTY = OvercommitPolicy(1 << 30, 1, 1e6)
 
 
 class Crash(BaseException):
-    """Simulates the end of the process. It is a BaseException, so that no handler of errors catches it."""
+    """Simulates a process crash. It derives from BaseException so that error handlers don't catch it."""
 
 
 class Fuse:
-    """Raises Crash before or after one effect, as if the process had ended there.
+    """Raises `Crash` before or after a chosen side effect, as if the process had died there.
 
-    Effects count from 0. Set `left` to 2n to crash before effect n, to 2n + 1 to crash after it, or to None for no
-    crash.
+    Side effects are numbered from 0. Set `left` to 2n to crash before effect n, to 2n + 1 to crash after it, or to None
+    for no crash.
     """
 
     def __init__(self) -> None:
@@ -71,7 +71,7 @@ class Fuse:
 
 
 class Fused:
-    """Wraps an object, so that the fuse can raise Crash at its coroutine functions named in `effects`."""
+    """Wraps an object so that the fuse can raise `Crash` around the async methods named in `effects`."""
 
     def __init__(self, real: Any, fuse: Fuse, *effects: str) -> None:
         self._real, self._fuse, self._effects = real, fuse, effects
@@ -84,7 +84,7 @@ class Fused:
 
 
 class Shop:
-    """The payment actions of one gateway. After a crash, `run` opens them again, as a restarted process does."""
+    """The payment actions of one gateway. After a crash, `run` recreates them, as a restart would."""
 
     def __init__(
         self,
@@ -111,7 +111,7 @@ class Shop:
         self.desk = PaymentAdmin(database, client, self.settling)
 
     def run(self, work: Coroutine[Any, Any, Any], visitor: Visitor = NOBODY) -> Any:
-        """Run the work on behalf of `visitor`, and return its result. Return the class Crash if the fuse raised it."""
+        """Run a coroutine as `visitor`, and return its result, or the `Crash` class if the fuse raised it."""
         try:
             return self._runner.run(self._to_the_end(work, visitor))
         except Crash:
@@ -125,7 +125,7 @@ class Shop:
         self.open()
 
     async def _to_the_end(self, work: Coroutine[Any, Any, Any], visitor: Visitor) -> Any:
-        """Await the work, and then all background tasks that it started."""
+        """Await the coroutine, and then any background tasks it started."""
         VISITOR.set(visitor)
         result = await work
         others = asyncio.all_tasks() - {asyncio.current_task()}

@@ -1,4 +1,4 @@
-"""Events with any message and no facts, for tests of how events are stored, numbered and listed."""
+"""Events with an arbitrary message and no other data, for testing how events are stored, numbered and listed."""
 
 from cloudgrpc.core.event_kinds import Event
 

@@ -1,4 +1,4 @@
-"""Buy storage directly in the metadata."""
+"""Helpers that record storage purchases directly in the metadata database."""
 
 import secrets
 

@@ -1,4 +1,4 @@
-"""The parts of a gateway that transfer data, with nodes in memory."""
+"""The gateway's data transfer components, set up with in-memory nodes."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class FakeNode(MemoryStore):
         self.is_away = False
         self.limits = UpkeepLimits()
         self.puts_begun = 0
-        self.held_puts: asyncio.Event | None = None  # if given, puts wait for this event
+        self.held_puts: asyncio.Event | None = None  # if set, puts block on this event
         self.held_reads: dict[str, asyncio.Event] = {}
 
     async def put(self, chunk: Chunk) -> tuple[str, ...]:
@@ -108,7 +108,7 @@ class FakeNode(MemoryStore):
 
 
 class Gateway:
-    """The parts of one gateway that transfer data. Several gateways can share the nodes and the database."""
+    """One gateway's data transfer components. Several gateways can share the same nodes and database."""
 
     def __init__(
         self,
@@ -118,11 +118,11 @@ class Gateway:
         cache: ChunkCache | None = None,
         spool_folder: Path | None = None,
     ) -> None:
-        """Create the parts. They use `reached` in place of the database, if it is given."""
+        """Create the components. If `reached` is given, they use it instead of the real database."""
         self.stores = stores
         self.nodes = Nodes(
             database.database,
-            config.Cluster(offline_after_s=3600),  # the nodes of these tests send no heartbeats
+            config.Cluster(offline_after_s=3600),  # fake nodes don't send heartbeats
             database.run(cluster_id),
             NodeWatch(),
             lambda node: stores[node.node_id],
@@ -156,13 +156,13 @@ class Gateway:
         return sum(len(store.reads) for store in self.stores.values())
 
     async def put(self, person: Caller, session: Session, first: int, count: int, sent: bytes | None = None) -> int:
-        """Send `count` chunks from the position `first` on. Without `sent` they are those of FILM."""
+        """Send `count` chunks, starting at position `first`. The data comes from `FILM` unless `sent` is given."""
         if sent is None:
             sent = FILM[first * CHUNK_BYTES : (first + count) * CHUNK_BYTES]
         return await self.sessions.put(person, session.upload_id, first, count, reader(cut(sent)))
 
     async def whole_budget(self) -> None:
-        """Wait until nothing of the budget is held."""
+        """Wait until the whole memory budget has been released."""
         await until(lambda: not any(pool.taken for pool in self.budget.pools.values()))
 
 
@@ -184,7 +184,7 @@ def reader(pieces: Iterable[memoryview]) -> Callable[[], Awaitable[memoryview]]:
 
 
 def hanging_up(pieces: Iterable[memoryview], hung_up: asyncio.Event) -> Callable[[], Awaitable[memoryview]]:
-    """Return a reader that yields these pieces, then sets `hung_up`, and waits for ever."""
+    """Return a reader that yields the pieces, sets `hung_up`, and then blocks forever."""
     coming = iter(pieces)
 
     async def read() -> memoryview:
@@ -198,7 +198,7 @@ def hanging_up(pieces: Iterable[memoryview], hung_up: asyncio.Event) -> Callable
 
 
 def three_nodes(database: Meta) -> dict[str, FakeNode]:
-    """Replace the registered node by three nodes in memory, and return them by name."""
+    """Replace the registered node with three in-memory nodes, and return them by name."""
     database.sql("DELETE FROM node")
     made = {name: FakeNode(name) for name in ("node1", "node2", "node3")}
     for name in made:
@@ -225,7 +225,7 @@ async def stored_film(gateway: Gateway, person: Caller) -> Answer:
 
 
 def hold_reading(stores: dict[str, FakeNode], chunk_id: str) -> asyncio.Event:
-    """Let all reads of this chunk wait until the returned event is set."""
+    """Block all reads of this chunk until the returned event is set."""
     held = asyncio.Event()
     for store in stores.values():
         store.held_reads[chunk_id] = held

@@ -1,4 +1,6 @@
-"""A customer's usual calls, and drives that grow around them. A test and the benchmark measure them."""
+"""A customer's typical requests, and helpers that grow their drive. Both a test and the benchmark measure these
+requests.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +39,7 @@ SEARCH = "search for a rare name"
 
 
 def customer(database: Meta) -> Caller:
-    """Create an account with a few photos, of which one is a favourite, one was replaced and one is in the trash."""
+    """Create an account with a few photos: one favourite, one that was replaced, and one in the trash."""
     person = database.enroll(quota=1 << 50)
     for number in range(1, NODES + 1):
         database.add_node(f"node{number}")
@@ -49,7 +51,10 @@ def customer(database: Meta) -> Caller:
 
 
 def grow(database: Meta, person: Caller, first: int, end: int, *, is_analysed: bool = True) -> None:
-    """Add generated videos to a drive, with all that their uploads would have recorded, and a link to every tenth."""
+    """Add generated videos to a drive, along with everything their uploads would have recorded.
+
+    Every tenth video also gets a link.
+    """
     database.run(generated.files, person.account_id, first, end, NODES)
     size, own = (end - first) * generated.FILE_BYTES, f"account_id = '{person.account_id}'"
     database.sql(f"UPDATE account SET used_bytes = used_bytes + {size} WHERE {own}")
@@ -70,7 +75,10 @@ def grow(database: Meta, person: Caller, first: int, end: int, *, is_analysed: b
 
 
 def tidy(database: Meta) -> None:
-    """Do what PostgreSQL does itself after a while. The product gathers no statistics in SQLite."""
+    """Vacuum and analyse the tables, as PostgreSQL would eventually do by itself.
+
+    CloudGrpc doesn't collect statistics on SQLite.
+    """
     if database.is_postgres:
         engine: Any = database.database.engine
         with engine.connection_context(), engine.connection().cursor() as cursor:
@@ -79,7 +87,7 @@ def tidy(database: Meta) -> None:
 
 
 def calls(person: Caller, page: int) -> dict[str, Callable[[], object]]:
-    """Return the database's part of each call by its name. `page`: the number of entries that a list asks for."""
+    """Return the database work for each request, by name. `page` is the page size for listings."""
     named = SearchFilter(NamePattern("recu", "name"), "", "", None, None)
     return {
         "list": partial(folder_lists.page, person, "", with_trash=False, after=None, limit=page, is_natural=True),

@@ -1,4 +1,4 @@
-"""Count the database's work in a way that does not depend on the machine."""
+"""Measure database work in a way that doesn't depend on the machine."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ if TYPE_CHECKING:
 
 
 def work_of(function: Callable[[], object]) -> int:
-    """Run a function, and return the steps of SQLite's machine, or the rows that PostgreSQL has read."""
+    """Run a function, and return the number of SQLite VM steps it took or PostgreSQL rows it read."""
     if is_postgres():
-        prefer_indexes()  # as it does with many rows
+        prefer_indexes()  # as PostgreSQL does for large tables
         ours = "pg_class WHERE relnamespace = 'public'::regnamespace"
         read = f"SELECT SUM(pg_stat_get_xact_tuples_returned(oid)) FROM {ours}"
         (before,) = DATABASE.execute_sql(read).fetchone()

@@ -1,12 +1,12 @@
-"""Import a role of the program once, and fork a process of it for each request: a fork server.
+"""A fork server, which imports one of the program's roles once and then forks a process for each request.
 
-Importing the gateway takes seconds of CPU, and a fork takes milliseconds. `forked.py` is the client of this program.
+Importing the gateway takes seconds of CPU time, while a fork takes milliseconds. The client is in `forked.py`.
 
-    fork server             reads requests from the socket that is its standard input, and ends when that closes
-      waiter                one for each request; reports the process ID, and later the exit code
-        program             has the request's arguments, folder, environment and streams, and a session of its own
+    fork server             reads requests from the socket on its stdin, and exits when the socket closes
+      waiter                one per request; reports the process ID, and later the exit code
+        program             runs in its own session, with the request's arguments, folder, environment and streams
 
-The program ends through Python's usual shutdown, as if it had been started with `python -m cloudgrpc`.
+The program exits through Python's normal shutdown, as if it had been started with `python -m cloudgrpc`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import Any
 from cloudgrpc import cli
 from cloudgrpc.system import late_imports
 
-# A request carries standard input, output and error, and the socket for the conversation about this one process.
+# Each request passes stdin, stdout, stderr and a control socket for the new process.
 FILES_OF_A_REQUEST = 4
 
 
@@ -41,15 +41,15 @@ def import_role(role: str) -> None:
     importlib.import_module("cloudgrpc.config")
     importlib.import_module(cli.MODULES[role])
     if role == "node":
-        # Each node reads the catalogues at its start, for the note to heirs.
+        # Every node loads the translation catalogues at start-up to write the note for heirs.
         importlib.import_module("cloudgrpc.servers.node.heirs_note").content()
     gc.freeze()
 
 
 def serve() -> dict[str, Any]:
-    """Fork for each request. Return only in a process that is to become the program, with its request."""
+    """Fork for each request. Return the request, but only in the process that will run the program."""
     requests = socket.socket(fileno=os.dup(0))
-    # With this, the kernel removes waiters that have ended.
+    # Let the kernel reap waiters that have exited.
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     while True:
         message, files, _, _ = socket.recv_fds(requests, 1, FILES_OF_A_REQUEST)
@@ -57,7 +57,7 @@ def serve() -> dict[str, Any]:
             os._exit(0)
         if os.fork() == 0:
             requests.close()
-            # If a waiter kept the socket, a request to a server that has died would hang instead of failing.
+            # If a waiter kept the socket open, requests to a dead server would hang instead of failing.
             with Path(os.devnull).open("rb") as nothing:
                 os.dup2(nothing.fileno(), 0)
             return fork_and_wait(files)
@@ -66,7 +66,7 @@ def serve() -> dict[str, Any]:
 
 
 def fork_and_wait(files: list[int]) -> dict[str, Any]:
-    """Be the waiter, which never returns. Return the request in the program's process."""
+    """Fork the program's process, and return the request there. The parent, or waiter, never returns."""
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     *streams, conversation_file = files
     with socket.socket(fileno=conversation_file) as conversation:
@@ -90,7 +90,10 @@ def fork_and_wait(files: list[int]) -> dict[str, Any]:
 
 
 def reopen_streams() -> None:
-    """Replace Python's streams, which remember what kind of file the fork server had. They are unbuffered."""
+    """Replace Python's standard streams with unbuffered ones.
+
+    The inherited streams remember what type of file the fork server was using.
+    """
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         old = getattr(sys, name)
         raw = io.FileIO(number, "r" if name == "stdin" else "w", closefd=False)

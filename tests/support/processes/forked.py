@@ -1,6 +1,6 @@
-"""Start processes of the program from a fork server, which spares each of them the imports.
+"""Start the program's processes from a fork server, so that they don't each pay the import cost.
 
-They are real processes, which a test can signal, freeze and kill. Tests of the start-up itself use `subprocess`.
+They are real processes that a test can signal, freeze and kill. Tests of start-up itself use `subprocess` instead.
 """
 
 from __future__ import annotations
@@ -30,15 +30,16 @@ if TYPE_CHECKING:
 SERVER = Path(__file__).with_name("fork_server.py")
 SERVER_OF_ROLE = {"gateway": "gateway", "node": "node", "shell": "shell", "pay": "shell", "admin": "admin"}
 
-# Python, the loader and gRPC read these variables before or during the imports, so a fork cannot follow them.
+# Python, the dynamic loader and gRPC read these variables before or during import, so a forked process can't pick up
+# new values.
 READ_AT_START = ("PYTHON", "LANG", "LC_", "LD_", "GRPC_")
-# These are settings of the program, despite their names.
+# Exceptions to the prefixes above: despite their names, these variables are CloudGrpc settings.
 READ_LATER = ("GRPC_SERVER_",)
 
 # A stream is an open file, a file descriptor, `subprocess.PIPE` or `subprocess.DEVNULL`.
 Stream = IO[Any] | int
 
-# This is taken before any test runs, because the test that starts a server may have changed the environment.
+# Captured before any test runs, because the test that happens to start a fork server may have changed the environment.
 _SERVER_ENVIRONMENT = clean_environment()
 
 _servers: dict[str, socket.socket] = {}
@@ -54,10 +55,11 @@ def start(
     may_fork: bool = True,
     **options: Any,
 ) -> Process:
-    """Start `cloudgrpc WORDS…`, by a fork if that makes no difference to the process.
+    """Start `cloudgrpc` with the given arguments, forking if that makes no difference to the process.
 
-    The process gets its own session, so that Ctrl-C reaches only pytest. `launcher`: a Python file to run instead of
-    `-m cloudgrpc`. `prefix`: a command to put before Python. The other options are those of `ForkedProcess`.
+    The process gets its own session, so that Ctrl-C only reaches pytest. `launcher` is a Python file to run instead of
+    `-m cloudgrpc`, and `prefix` is a command to put in front of Python. The other options are the same as for
+    `ForkedProcess`.
     """
     entry = [str(launcher)] if launcher else ["-m", "cloudgrpc"]
     arguments = [*entry, *words]
@@ -67,7 +69,7 @@ def start(
 
 
 def run(words: Sequence[str], timeout_s: float = 120, **options: Any) -> subprocess.CompletedProcess[Any]:
-    """Run `cloudgrpc WORDS…` without input, and capture its output."""
+    """Run `cloudgrpc` with the given arguments and no input, and capture its output."""
     with start(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options) as process:
         try:
             out, err = process.communicate(timeout=timeout_s)
@@ -77,7 +79,7 @@ def run(words: Sequence[str], timeout_s: float = 120, **options: Any) -> subproc
 
 
 def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
-    # On macOS, system libraries that are already loaded may crash in a fork.
+    # On macOS, system libraries that are already loaded may crash after a fork.
     if sys.platform != "linux" or not words or words[0] not in SERVER_OF_ROLE:
         return False
     if words[0] in {"gateway", "node"} and _has_certificates(words):
@@ -86,7 +88,10 @@ def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
 
 
 def _has_certificates(words: Sequence[str]) -> bool:
-    """Return whether a server uses TLS. Such a server turns on gRPC's trace of handshakes before it imports gRPC."""
+    """Return whether the server uses TLS.
+
+    A TLS server has to enable gRPC's handshake tracing before it imports gRPC.
+    """
     if "--join" in words or "--data-dir" not in words:
         return True
     data_folder = Path(words[words.index("--data-dir") + 1])
@@ -119,14 +124,14 @@ def _start_server(role: str) -> socket.socket:
             stdout=subprocess.DEVNULL,
             start_new_session=True,
         )
-    # These run in reverse order: the server ends when its socket is closed.
+    # Exit handlers run in reverse order, so the socket is closed first, which makes the server exit.
     atexit.register(server.wait)
     atexit.register(ours.close)
     return ours
 
 
 class ForkedProcess:
-    """A process from a fork server, with the part of `subprocess.Popen`'s interface that the tests use."""
+    """A process started by a fork server. Implements the parts of `subprocess.Popen` that the tests use."""
 
     def __init__(
         self,
@@ -164,13 +169,13 @@ class ForkedProcess:
         self.wait()
 
     def poll(self) -> int | None:
-        """Return the exit code, or None if the process runs."""
+        """Return the exit code, or None if the process is still running."""
         if self.returncode is None and self._has_ended():
             return self.wait()
         return self.returncode
 
     def wait(self, timeout: float | None = None) -> int:
-        """Return the exit code, or the negative number of the signal that ended the process."""
+        """Wait for the process, and return its exit code, or -N if it was killed by signal N."""
         with self._waiting:
             if self.returncode is None:
                 if not self._has_report(timeout):
@@ -180,7 +185,7 @@ class ForkedProcess:
             return self.returncode
 
     def communicate(self, said: Any = None, timeout: float | None = None) -> tuple[Any, Any]:
-        """Write the input, wait for the end, and return the output and the errors. Kill the process at the timeout."""
+        """Send the input, wait for the process to exit, and return (stdout, stderr). Kill it on timeout."""
         with ThreadPoolExecutor() as threads:
             threads.submit(_write_all, self.stdin, said)
             out = threads.submit(_read_all, self.stdout)
@@ -203,27 +208,27 @@ class ForkedProcess:
         self.send_signal(signal.SIGKILL)
 
     def _has_report(self, timeout_s: float | None) -> bool:
-        """Return whether the waiter reports the exit code within this time."""
+        """Return whether the waiter reports the exit code within the timeout."""
         report = select.poll()
         report.register(self._conversation, select.POLLIN)
         return bool(report.poll(None if timeout_s is None else timeout_s * 1000))
 
     def _has_ended(self) -> bool:
-        # After the waiter's report, the process ID may belong to another process.
-        # ValueError means that another thread has just read the report, and closed the socket.
+        # Once the waiter has reported the exit code, the PID may have been reused by another process. A ValueError
+        # means that another thread has just read the report and closed the socket.
         try:
             if self._has_report(timeout_s=0):
                 return True
         except ValueError:
             return True
-        # The report comes a moment after the end, so the kernel is asked too.
+        # The report arrives slightly after the process exits, so check with the kernel too.
         try:
             return psutil.Process(self.pid).status() == psutil.STATUS_ZOMBIE
         except psutil.NoSuchProcess:
             return True
 
     def _connect(self, stream: Stream, our_mode: str, their_ends: ExitStack) -> tuple[IO[Any] | None, int]:
-        """Return our end of a stream if it is a pipe, and the file descriptor for the process."""
+        """Return our end of the stream (None unless it's a pipe) and the file descriptor for the child."""
         if not isinstance(stream, int):
             return None, stream.fileno()
         if stream == subprocess.DEVNULL:
@@ -238,7 +243,7 @@ class ForkedProcess:
         return os.fdopen(ours, our_mode if self._is_text else f"{our_mode}b"), theirs
 
     def _read_number(self) -> int:
-        """Read one line byte by byte, so that the next one stays in the socket."""
+        """Read a number from one line, byte by byte so that the next line stays in the socket."""
         line = b""
         while not line.endswith(b"\n"):
             byte = self._conversation.recv(1)
@@ -252,7 +257,7 @@ Process = ForkedProcess | subprocess.Popen[Any]
 
 
 def _umask() -> int:
-    """Return this process's umask. `os.umask` would have to change it, which other threads would notice."""
+    """Return this process's umask. `os.umask` would have to change it, which would affect other threads."""
     status = Path("/proc/self/status").read_text(encoding="utf-8")
     return int(status.partition("Umask:")[2].split()[0], 8)
 
@@ -260,7 +265,7 @@ def _umask() -> int:
 def _write_all(pipe: IO[Any] | None, data: Any) -> None:
     if pipe is None:
         return
-    # The process may end without reading its input.
+    # The process may exit without reading its input.
     with suppress(BrokenPipeError), pipe:
         if data:
             pipe.write(data)

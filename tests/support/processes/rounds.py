@@ -25,10 +25,10 @@ CLOCK_CHECK = "clock check"
 MOVE = "(move)"
 DONE = "done\n"
 
-# This limit only ends a test that hangs.
+# This timeout is only here to stop a hung test.
 ROUND_TIMEOUT_S = 120
 
-# It takes a few iterations of the event loop for an expired timer to start the task that waits for it.
+# An expired timer needs a few event loop iterations to wake the task that's waiting for it.
 ITERATIONS_TO_WAKE = 10
 
 
@@ -38,14 +38,14 @@ def is_listening(path: Path) -> bool:
 
 
 def run_round(path: Path, name: str) -> None:
-    """Ask the gateway at this socket for a round. Raise AssertionError if the round fails."""
+    """Ask the gateway at this socket to run a maintenance task once. Raise AssertionError if it fails."""
     with _request(path, name) as connection:
         _expect_done(connection, f"the round of {name}")
 
 
 @contextlib.contextmanager
 def moving_clock(path: Path) -> Iterator[None]:
-    """Suspend the maintenance of the gateway at this socket during the block. Then wait for the work that is due."""
+    """Suspend the gateway's maintenance during the block, then wait for any work that has become due."""
     with _request(path, MOVE) as connection:
         _expect_done(connection, "suspending maintenance")
         yield
@@ -70,7 +70,7 @@ def _expect_done(connection: socket.socket, action: str) -> None:
 
 
 def install(path: Path) -> None:
-    """Make the gateway of this process listen on the socket while its maintenance runs."""
+    """Make this process's gateway listen on the socket for as long as its maintenance is running."""
     run_maintenance = Upkeep.run
 
     async def run_and_listen(upkeep: Upkeep) -> None:
@@ -97,8 +97,8 @@ def install(path: Path) -> None:
 
 async def _follow_move(upkeep: Upkeep, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     loop: Any = asyncio.get_running_loop()
-    # A step that ran across the move would see its timeouts and leases expire. Jobs that are already due finish
-    # first, so that their results carry the earlier time.
+    # A step that was running while the clock moved would see its timeouts and leases expire. Let jobs that are already
+    # due finish first, so that their results get the earlier timestamp.
     await _wait_until_idle(upkeep)
     async with upkeep.suspended():
         writer.write(DONE.encode())
@@ -109,7 +109,7 @@ async def _follow_move(upkeep: Upkeep, reader: asyncio.StreamReader, writer: asy
 
 
 async def _wait_until_idle(upkeep: Upkeep) -> None:
-    # The tasks of the first pass may wake resting ones, which the second pass waits for.
+    # Tasks that run in the first pass may wake idle tasks, so wait for those in a second pass.
     for _ in range(2):
         for _ in range(ITERATIONS_TO_WAKE):
             await asyncio.sleep(0)

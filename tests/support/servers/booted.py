@@ -1,9 +1,10 @@
-"""Boot a host of an `Internet` as Debian with its real systemd, in a container of systemd-nspawn.
+"""Boot an `Internet` host as a Debian system with real systemd, in a systemd-nspawn container.
 
-Each disk is an ext4 file system on a loop device. The system's disk holds an overlay on the shared `debian.system()`.
-A disk that loses power is shut down without a flush, as xfstests does it, and so forgets what nobody has synced.
+Each disk is an ext4 file system on a loop device. The system disk contains an overlay on top of the shared
+`debian.system()`. To simulate power loss, a disk is shut down without flushing, as in xfstests, so it loses anything
+that wasn't synced.
 
-A container has no kernel, udev or clock of its own. It ends with the test's process, even after `kill -9`.
+A container doesn't have its own kernel, udev or clock. It stops when the test process exits, even after `kill -9`.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ PATIENCE_S = 300
 DAY_S = 86400
 SYSTEM_DISK_GB = 16
 
-# This shell is the first process of a namespace. When its input ends, the kernel kills all the others.
+# This shell is PID 1 of its namespace. It exits when its input closes, and the kernel then kills all the other
+# processes.
 BOOT = """
 mount -t tmpfs tmpfs /run
 mkdir /run/disk
@@ -59,13 +61,14 @@ mount -t overlay overlay -o lowerdir=/var/tmp,upperdir=upper,workdir=work root
 """
 NSPAWN = "--boot --directory=/run/root --machine=server --register=no --keep-unit --resolv-conf=off --link-journal=no"
 
-# A confined service gets a new /proc, which shows the boot ID of the shared kernel. All nodes would then count as one
-# machine. Other services see the container's own boot ID, and cannot start with this drop-in. On Debian 13, that
-# holds for all services.
+# A sandboxed service gets a new /proc, which shows the shared kernel's boot ID, so all nodes would appear to be on one
+# machine. Other services see the container's own boot ID, and fail to start with this drop-in. On Debian 13, that's
+# true of all services.
 CONFINED = ("cloudgrpc-gateway", "cloudgrpc-gateway@", "cloudgrpc-node@")
 OWN_BOOT_ID = "[Service]\nBindReadOnlyPaths=/etc/boot_id:/proc/sys/kernel/random/boot_id\n"
 
-# systemd makes such a unit of a line in /etc/fstab with `nofail`. In a container, it ignores lines that name devices.
+# The unit that systemd would generate from a `nofail` line in /etc/fstab. In a container, systemd ignores fstab lines
+# that refer to devices.
 MOUNT_UNIT = """[Mount]
 What={device}
 Where={folder}
@@ -78,28 +81,28 @@ WantedBy=local-fs.target
 
 
 class Disk:
-    """An empty file system. `device`: its loop device, which goes away when nothing uses it any more."""
+    """An empty file system. `device` is its loop device, which disappears once nothing is using it."""
 
     def __init__(self, image: Path, size_gb: int) -> None:
         _output(installed("mkfs.ext4"), "-q", "-E", "lazy_journal_init=1", str(image), f"{size_gb}G")
         self.device = _output(installed("losetup"), "--find", "--show", str(image))
         self._descriptor = os.open(self.device, os.O_RDONLY)
-        # The kernel puts this off until the device is closed. The image needs no name until then.
+        # The kernel defers the detach until the device is closed, and the image can be unlinked in the meantime.
         _output(installed("losetup"), "--detach", self.device)
         image.unlink()
 
     def lose_power(self, folder: Path) -> None:
-        """Let all further reads and writes fail. `folder`: where the disk is mounted, if it is."""
+        """Make all further reads and writes fail. `folder` is the disk's mount point, if it's mounted."""
         descriptor = os.open(folder, os.O_RDONLY)
         try:
-            # The folder of a disk that is not mounted belongs to another file system, which must go on.
+            # If the disk isn't mounted, the folder belongs to another file system, which must not be shut down.
             if os.fstat(descriptor).st_dev == os.fstat(self._descriptor).st_rdev:
                 fcntl.ioctl(descriptor, EXT4_IOC_SHUTDOWN, WITHOUT_FLUSH)
         finally:
             os.close(descriptor)
 
     def damage_inode(self, path: str) -> None:
-        """Overwrite the inode of a file with zeros, while the disk isn't mounted. `path` starts at the disk's top."""
+        """Zero a file's inode while the disk is unmounted. `path` is relative to the disk's root."""
         _output(installed("debugfs"), "-w", "-R", f"clri {path}", self.device)
 
     def format_ntfs(self) -> None:
@@ -110,9 +113,10 @@ class Disk:
 
 
 class BootedMachine(Machine):
-    """A machine whose files outlive a reboot. `folder`: an empty one for its disks and its console.
+    """A machine whose files survive a reboot.
 
-    `has_program`: it borrows the tests' Python and source. Otherwise it has only what Debian has.
+    `folder` is an empty folder for its disks and console log. If `has_program` is true, the machine borrows the tests'
+    Python and source code. Otherwise it only has what comes with Debian.
     """
 
     def __init__(
@@ -124,7 +128,7 @@ class BootedMachine(Machine):
         self.host = host
         self._folder = folder
         self._closing = ExitStack()
-        self._disks: dict[str, Disk] = {}  # by the folder where each is mounted
+        self._disks: dict[str, Disk] = {}  # by mount point
         self._system_disk = self._new_disk(SYSTEM_DISK_GB)
         self.boot()
         self._add_login()
@@ -135,9 +139,9 @@ class BootedMachine(Machine):
             self._install_program()
 
     def boot(self) -> None:
-        """Switch the machine on, and return when systemd has started all that it will."""
+        """Power on the machine, and wait until systemd has finished starting up."""
         self._groups = _new_control_groups()
-        # A bound folder would look like a further disk to `setup`, which would then write into it.
+        # Use overlays, because `setup` would mistake a bind mount for an extra disk and write to it.
         borrowed = [shlex.join(["overlay", own, inside, Path(inside).name]) for inside, own in self._borrowed.items()]
         binds = [f"--bind={disk.device}" for disk in self._disks.values()]
         script = BOOT.format(
@@ -163,12 +167,12 @@ class BootedMachine(Machine):
         self.boot()
 
     def days_ahead(self) -> int:
-        """Return the sum of all `stay_off` so far."""
+        """Return the total number of days skipped by `stay_off` so far."""
         jumps = self.sh("cat /etc/clock-jumps").splitlines()
         return sum(int(jump.split()[1]) for jump in jumps) // DAY_S
 
     def stay_off(self, days: int) -> None:
-        """Shut down, and boot this many days later for the built program. The system keeps the real time."""
+        """Reboot so that the built program sees `days` days pass. The system keeps the real time."""
         library = self._folder / "later_clock.so"
         if not library.exists():
             source = Path(__file__).with_name("later_clock.c")
@@ -179,14 +183,14 @@ class BootedMachine(Machine):
         self.reboot()
 
     def shut_down(self) -> None:
-        """Stop every service in order, and switch the machine off."""
+        """Stop all services cleanly, and power off the machine."""
         subprocess.run([*self.prefix, "systemctl", "poweroff"], check=False)
         self._wait(lambda: not self._pid_of_systemd(), "the shutdown")
         self._switch_off()
 
     def power_cut(self, *_others: str) -> None:
-        """End all processes, lose all that they have not synced, and boot again."""
-        # Frozen processes cannot act on the errors of the disks.
+        """Kill all processes, discard any unsynced data, and boot again."""
+        # Freeze the processes first, so that they can't react to the disk errors.
         (self._groups[-1] / "cgroup.freeze").write_text("1")
         for folder in self._disks:
             self.break_disk(folder)
@@ -195,11 +199,11 @@ class BootedMachine(Machine):
         self.boot()
 
     def add_disks(self, *folders: str, size_gb: int = 8) -> None:
-        """Build further disks in, which every boot mounts at these folders. This takes a reboot."""
+        """Install new disks that are mounted at these folders on every boot. This reboots the machine."""
         self._build_in({folder: self._new_disk(size_gb) for folder in folders})
 
     def take_disks(self, other: BootedMachine) -> None:
-        """Build in the further disks of a machine that is switched off. This takes a reboot."""
+        """Install the data disks from another, powered-off machine. This reboots the machine."""
         self._build_in(other._disks)
 
     def _build_in(self, disks: dict[str, Disk]) -> None:
@@ -211,26 +215,26 @@ class BootedMachine(Machine):
         self.reboot()
 
     def connect_disk(self, device: str, disk: Disk | None = None, size_gb: int = 4) -> Disk:
-        """Plug a disk, by default a new one, into the running machine as a device like /dev/sdb, unmounted."""
+        """Plug a disk (a new one by default) into the running machine as an unmounted device, such as /dev/sdb."""
         disk = disk or self._new_disk(size_gb)
         number = Path(disk.device).stat().st_rdev
         self.sh(f"rm -f {device}; mknod {device} b {os.major(number)} {os.minor(number)}")
         return disk
 
     def mount_unit(self, folder: str) -> str:
-        """Return the name of a folder's mount unit, quoted for a shell, because it can contain backslashes."""
+        """Return the name of a folder's mount unit, shell-quoted because it can contain backslashes."""
         return shlex.quote(self.sh(f"systemd-escape --path --suffix=mount {folder}").strip())
 
     def break_disk(self, folder: str, disk: Disk | None = None) -> None:
-        """Let the disk at this folder fail, until it is mounted again. `disk`: one from `connect_disk`."""
+        """Make the disk at this folder fail until it's remounted. Pass `disk` if it came from `connect_disk`."""
         (disk or self._disks[folder]).lose_power(Path(f"/proc/{self._pid}/root{folder}"))
 
     def unplug_disk(self, folder: str) -> Disk:
-        """Let the next boots miss the disk at this folder, and return it."""
+        """Leave the disk at this folder out of future boots, and return it."""
         return self._disks.pop(folder)
 
     def plug_disk(self, folder: str, disk: Disk) -> None:
-        """Give the running machine a disk back, and mount it."""
+        """Plug a disk back into the running machine, and mount it."""
         self._disks[folder] = self.connect_disk(disk.device, disk)
         self.sh(f"systemctl start {self.mount_unit(folder)}")
 
@@ -256,7 +260,7 @@ class BootedMachine(Machine):
                 Path(folder).rmdir()
 
     def _pid_of_systemd(self) -> int:
-        """Return the ID of the machine's first process as the test sees it, or 0 if it does not run."""
+        """Return the PID of the machine's init process as the test sees it, or 0 if it isn't running."""
         try:
             return int((self._groups[0] / "payload/init.scope/cgroup.procs").read_text().split()[0])
         except (OSError, IndexError):
@@ -272,7 +276,10 @@ class BootedMachine(Machine):
 
 
 def obstacle() -> str:
-    """Return what the kernel refuses of a booted machine's needs, as it does in many containers, or ""."""
+    """Return the reason why a machine can't be booted here, or "" if it can.
+
+    In many containers, the kernel denies something that a booted machine needs.
+    """
     if os.geteuid():
         return "it needs root"
     try:
@@ -288,7 +295,7 @@ def obstacle() -> str:
 
 
 def _new_control_groups() -> list[Path]:
-    """Create a control group below the test's own, in each hierarchy that systemd manages. The last is version 2."""
+    """Create a cgroup below the test's own in each hierarchy that systemd manages. The last is cgroup v2."""
     own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
     top = Path("/sys/fs/cgroup")
     is_unified = (top / "cgroup.controllers").exists()

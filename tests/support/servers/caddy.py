@@ -1,4 +1,4 @@
-"""Put a cluster behind the real Caddy, with the site that `setup` writes."""
+"""Put a cluster behind a real Caddy server, using the site configuration that `setup` writes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Caddy:
-    """`ca`: the file by which clients trust it."""
+    """A running Caddy server. `ca` is the certificate file that clients use to trust it."""
 
     url: str
     ca: str
@@ -33,7 +33,7 @@ class Caddy:
 
 
 def proxied(host: str = HOST, port: int = 0) -> dict[str, object]:
-    """Return the settings of a cluster that `in_front_of` needs."""
+    """Return the cluster settings that `in_front_of` requires."""
     return {
         "gateway_behind_proxy": True,
         "web_public_url": f"https://{host}:{port or free_port()}",
@@ -49,10 +49,10 @@ def in_front_of(
     prefix: Sequence[str] = (),
     check: str = IN_SERVICE_PATH,
 ) -> Iterator[Caddy]:
-    """Run Caddy at the cluster's public address. Only its port and its certificate differ from those of `setup`.
+    """Run Caddy at the cluster's public address, configured as by `setup` except for port and certificate.
 
-    gRPC passes only to a cluster with certificates. `prefix`: the command that enters the gateway's namespace.
-    `check`: the path that tells whether a gateway is in service; "/healthz" for one of an earlier release.
+    gRPC is only proxied if the cluster has certificates. `prefix` is the command that enters the gateway's namespace.
+    `check` is the health check path; use "/healthz" for a gateway from an earlier release.
     """
     folder = cluster.folder / "caddy"
     folder.mkdir(exist_ok=True)

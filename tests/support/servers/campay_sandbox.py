@@ -1,4 +1,4 @@
-"""Run the Campay sandbox, or any other ASGI app, in a thread of the test's process, on a real port."""
+"""Run the Campay sandbox, or any other ASGI app, on a real port in a thread of the test process."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def serving(
     begin: Callable[[], None] = lambda: None,
     end: Callable[[], Awaitable[None]] | None = None,
 ) -> Iterator[int]:
-    """Serve an app in a separate thread, and yield the port. `begin`, `end`: called in the app's event loop."""
+    """Serve an app in a separate thread, and yield the port. `begin` and `end` run in the app's event loop."""
     ready: list[tuple[asyncio.AbstractEventLoop, asyncio.Event, int]] = []
     is_up = threading.Event()
 
@@ -58,7 +58,7 @@ def serving(
 
 
 class SandboxServer:
-    """Runs the Campay sandbox as a context manager. `settings` returns the settings for a client of it."""
+    """A context manager that runs the Campay sandbox. `settings` returns the client settings for it."""
 
     def __init__(self, webhook_url: str = "", pace: float = 0.02, journal: Path | None = None, port: int = 0) -> None:
         self.told: list[str] = []
@@ -77,17 +77,17 @@ class SandboxServer:
         self._serving.__exit__(None, None, None)
 
     def forget(self) -> None:
-        """Reset the sandbox, for a test that shares it with others."""
+        """Reset the sandbox, so that several tests can share it."""
         box = self.sandbox
         for transaction in list(box.transactions.values()):
-            transaction.steps_done = 1000  # no further steps of this payment will happen
+            transaction.steps_done = 1000  # cancel the payment's remaining steps
         box.forget_tokens()
         for kept in (box.transactions, box.requests, self.told):
             kept.clear()
         box.webhook_method, box.token_s = "GET", TOKEN_S
 
     def settings(self, **changes: Any) -> Campay:
-        """Return the settings with which a client uses this sandbox."""
+        """Return the client settings for this sandbox."""
         told: dict[str, Any] = {
             "base_url": f"http://{HOST}:{self.port}/api",
             "username": USERNAME,

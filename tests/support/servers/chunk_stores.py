@@ -1,4 +1,4 @@
-"""Help tests of chunk stores to create chunks, run a node's gRPC server, and call async stores synchronously."""
+"""Helpers for chunk store tests: create chunks, run a node's gRPC server, and call async stores synchronously."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def open_disk(folder: Path, node_id: str = "node1", **settings: Any) -> DiskStor
 
 
 def tree(folder: Path) -> dict[str, bytes | None]:
-    """Return all paths below a folder, with the content of each file and None for each folder."""
+    """Map every path below a folder to its content, or to None for subfolders."""
     return {str(path): path.read_bytes() if path.is_file() else None for path in folder.rglob("*")}
 
 
@@ -56,9 +56,9 @@ def tree(folder: Path) -> dict[str, bytes | None]:
 async def serving(
     store: DiskStore, *, joined: bool = True, connection_s: float = rpc.CONNECTION_S
 ) -> AsyncIterator[int]:
-    """Serve this disk by a real gRPC server, and yield the port.
+    """Serve this disk store from a real gRPC server, and yield the port.
 
-    `joined`: False for a node that is not registered yet.
+    Pass `joined=False` for a node that hasn't registered yet.
     """
     readiness = NodeReadyInterceptor(store.name)
     if joined:
@@ -81,9 +81,9 @@ async def serving(
 
 @contextlib.asynccontextmanager
 async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], int] = int) -> AsyncIterator[int]:
-    """Let the node at this port dial a gateway's service, and yield the port at the other end of its tunnels.
+    """Tunnel the node at this port to a gateway service, and yield the port at the gateway's end.
 
-    `route` takes the gateway's port, and returns the one that the node dials.
+    `route` maps the gateway's port to the port that the node dials.
     """
     tunnels, folder, unused = Tunnels(), (node_id, "0" * 32), cast("Any", None)
     server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN)], options=rpc.SERVER_OPTIONS)
@@ -129,7 +129,7 @@ class Driven:
 
 @contextlib.contextmanager
 def driving() -> Iterator[tuple[asyncio.Runner, contextlib.AsyncExitStack]]:
-    """Yield an event loop, and a stack of objects to close within this loop at the end."""
+    """Yield an event loop runner and an exit stack, which is closed in that loop afterwards."""
     with asyncio.Runner() as runner:
         stack = contextlib.AsyncExitStack()
         try:

@@ -1,11 +1,11 @@
-"""Build the Debian systems that booted machines start from, once, and keep them in CACHE.
+"""Build the Debian images that booted machines start from. Each image is built once and kept in `CACHE`.
 
-A system has less than a new server: no git, compiler, pip or venv. It differs from one in these ways:
+An image has less installed than a new server: no git, compiler, pip or venv. It also differs in these ways:
 
-- A machine has no way out of its test's network. So the packages of Debian and of PyPI lie in mirrors on its disk.
-  They are not installed, and apt has no lists of them yet.
-- It has curl, with which the tests call the drive. The program never runs curl.
-- Its timers are off, because their daily jobs would take the test's processors at random.
+- A machine can't reach anything outside its test network, so Debian and PyPI packages are stored in mirrors on its
+  disk. They aren't installed, and apt hasn't fetched their package lists yet.
+- It includes curl, which the tests use to send requests to the server. CloudGrpc itself never runs curl.
+- Its systemd timers are disabled, because their daily jobs would use the test's CPUs at random times.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ rm etc/systemd/system/timers.target.wants/*
 
 
 def system(release: Release) -> Path:
-    """Return the system's root folder. Build it if it is not there, which takes a few minutes."""
+    """Return the image's root folder, building it first if necessary, which takes a few minutes."""
     digest = hashlib.sha256(BUILD.encode() + LOCK.read_bytes()).hexdigest()
     root = CACHE / f"{release.name}-{digest[:16]}"
     CACHE.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -87,6 +87,6 @@ def _build(release: Release, root: Path) -> None:
         "PYTHON_VERSION": release.python_version,
         "LOCK": str(LOCK),
     }
-    # The mounts of debootstrap end with its namespace.
+    # Use a separate mount namespace, so that debootstrap's mounts disappear with it.
     subprocess.run(["unshare", "--mount", "sh", "-ec", BUILD], cwd=unfinished, env=environment, check=True)
     unfinished.rename(root)

@@ -1,4 +1,4 @@
-"""A drive in a `World`, with a customer who remembers every upload that was acknowledged."""
+"""A server in a `World`, with a customer who keeps track of every acknowledged upload."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ if sys.argv[1:4] == ["admin", "user", "add"]:
 
 
 class Drive:
-    """`domain`: the name by which the customer calls it. `key`: of the device that the customer uses."""
+    """A server and its customer.
+
+    `domain` is the domain that the customer connects to, and `key` is the access key of the customer's device.
+    """
 
     def __init__(self, world):
         self.world, self.server, self.customer = world, world.machine(world.rented), world.customer
@@ -45,11 +48,11 @@ class Drive:
         return {node["node_id"]: node for node in json.loads(self.server.sh("cloudgrpc admin --nodes --json"))}
 
     def status(self):
-        """Return the status, or {} while the gateway does not answer."""
+        """Return the status, or {} if the gateway isn't responding."""
         return json.loads(self.server.sh("cloudgrpc admin --status --json 2>/run/status.log || true") or "{}")
 
     def wait(self, condition):
-        """Do as `wait_until` for a condition that starts programs."""
+        """Wait like `wait_until`, but poll less often, because the condition starts other programs."""
         return wait_until(lambda: condition() or time.sleep(1), seconds=PATIENCE_S, describe=self.world.logs)
 
     def wait_for_node(self, node_id, **facts):
@@ -71,7 +74,7 @@ class Drive:
         return f"https://{self.domain}/dav/{name}"
 
     def put(self, name=""):
-        """Upload a file that holds its name, and return whether that was acknowledged."""
+        """Upload a file whose content is its own name, and return whether the upload was acknowledged."""
         name = name or f"file-{time.time_ns()}"
         if is_stored := "done" in self.customer.sh(f"{self.curl()} -T - {self.url(name)} && echo done || true", name):
             self.stored.append(name)
@@ -98,7 +101,7 @@ class Drive:
             uploads.result()
 
     def check_files(self):
-        """Assert that the drive takes a file, and returns all that it has acknowledged."""
+        """Assert that the server accepts a new file and still serves every file it has acknowledged."""
         self.wait(self.put)
         names = list(self.stored)
         urls = "".join(f"url = {self.url(name)}\n" for name in names)
@@ -106,7 +109,7 @@ class Drive:
         assert found == "".join(names)
 
     def interrupt_upgrade(self):
-        """Start an upgrade, and return the IDs of its processes once it hangs after the migration."""
+        """Start an upgrade that hangs after the migration, and return its PIDs once it does."""
         program = self.server.release("hanging", flaw=HANGS_WHILE_CHECKED)
         self.server.sh(f"rm -f {HALFWAY}; setsid -f {program} upgrade --yes > /run/upgrade.log 2>&1")
         pids = self.wait(lambda: self.server.sh(f"cat {HALFWAY} 2>/dev/null || true"))

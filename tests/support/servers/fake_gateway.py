@@ -1,4 +1,4 @@
-"""A fake gateway in the test's own process, which fails on demand, and a meter that records a client's progress."""
+"""An in-process fake gateway that fails on demand, and a meter that records a client's progress."""
 
 from __future__ import annotations
 
@@ -33,21 +33,21 @@ def checksum_of(data: bytes) -> str:
 
 
 class FakeGateway(stubs.FileServiceServicer):
-    """A fake file service. It stores uploads in memory by their names, and fails as its attributes say."""
+    """A fake file service that stores uploads in memory by name. Set its attributes to make it fail."""
 
     def __init__(self) -> None:
         self.kept: dict[str, bytes] = {}
         self.request_ids: list[str] = []
-        self.lost_connections = 0  # number of further calls that lose their connection in the middle
+        self.lost_connections = 0  # number of upcoming calls that lose their connection midway
         self.refusal: CloudError | None = None
-        self.refusals = 1_000_000  # number of further calls that get the error `refusal`
-        self.checksum = ""  # sent instead of the correct checksum, unless it is ""
+        self.refusals = 1_000_000  # number of upcoming calls that fail with `refusal`
+        self.checksum = ""  # if not empty, sent instead of the correct checksum
         self.sent_name, self.sent_size, self.sent, self.version = "movie.bin", len(DATA), DATA, 3
         self.asked: list[tuple[int, int]] = []  # offset and version of each download
         self.while_receiving: Callable[[], object] = lambda: None
-        self.takes_batches = True  # False: behave like an older gateway, without UploadFiles
+        self.takes_batches = True  # if False, behave like an older gateway without UploadFiles
         self.batches: list[list[str]] = []  # the request_ids of each UploadFiles call
-        self.patience_s: dict[str, float] = {}  # the timeout of the call in which a file was uploaded, by file name
+        self.patience_s: dict[str, float] = {}  # timeout of each file's upload call, by file name
         # Errors for the next attempts to upload a file in a batch, by file name.
         self.refused_names: dict[str, list[CloudError]] = {}
 
@@ -127,18 +127,18 @@ class FakeUploads(stubs.UploadServiceServicer):
     """A fake upload service. It stores complete chunks in memory."""
 
     def __init__(self) -> None:
-        self.begin_requests: dict[str, pb.BeginUploadRequest] = {}  # the request that began each upload, by upload ID
+        self.begin_requests: dict[str, pb.BeginUploadRequest] = {}  # BeginUpload request by upload ID
         self.chunks: dict[str, dict[int, bytes]] = {}
         self.answers: dict[str, pb.FinishUploadResponse] = {}
-        # The first chunk's number and the number of chunks in each PutChunks call.
+        # The first chunk's position and the chunk count of each PutChunks call.
         self.puts: list[tuple[int, int]] = []
         self.dropped: list[str] = []
-        # Number of further streams that lose their connection, each after `chunks_a_try` chunks.
+        # The number of upcoming streams that lose their connection, each after `chunks_a_try` chunks.
         self.lost_connections = 0
         self.chunks_a_try = 1
-        self.lost_begins = 0  # number of further replies of BeginUpload that are lost
-        self.lost_answers = 0  # number of further replies of FinishUpload that are lost
-        self.is_away = False  # True: every call fails as if the gateway were offline
+        self.lost_begins = 0  # number of upcoming BeginUpload responses to drop
+        self.lost_answers = 0  # number of upcoming FinishUpload responses to drop
+        self.is_away = False  # if True, calls fail as if the gateway were offline
         self.refusal: CloudError | None = None  # the error that PutChunks returns
         self.while_receiving: Callable[[], object] = lambda: None  # called after each chunk
 

@@ -1,7 +1,8 @@
-"""A family's home: a fresh Debian with two data disks, a parent at its terminal, and a phone on its network.
+"""A family's home setup: a fresh Debian machine with two data disks, a parent at its terminal, and a phone on its
+network.
 
-The machine borrows nothing from the tests. The parent has the tree of "Download ZIP" in her home folder, and every
-setting is the one that `setup` chooses.
+The machine borrows nothing from the test environment. The parent has the source tree from "Download ZIP" in their home
+folder, and all settings are left as `setup` chooses them.
 """
 
 from __future__ import annotations
@@ -37,9 +38,9 @@ MULTICAST_DNS = ("224.0.0.251", 5353)
 PATIENCE_S = 600
 BUILD_S = 1800
 MAX_QUESTIONS = 12
-# The parent accepts what `setup` proposes, except for these questions.
+# The parent accepts the defaults that `setup` suggests, except for these questions.
 ANSWERS = {"Your email address": OPERATOR, "Email address for your account": OPERATOR, "Continue?": "y"}
-# A question is a last line that waits behind a colon, a question mark or a bracket.
+# A prompt is a last line that ends with a colon, question mark or bracket and is waiting for input.
 QUESTION = r"(?m)^[A-Z][^\r\n]*[:?\]] \Z"
 SIGN_IN_LINK = r"http://\S+#\S+"
 
@@ -49,16 +50,16 @@ def readme_line() -> str:
 
 
 def take_photo(path: Path) -> Path:
-    """Write a JPEG file that differs for each name. Noise gives it the size of a real photo."""
+    """Write a JPEG that's different for each file name. Random noise makes it as large as a real photo."""
     size = (2400, 1800)
     Image.frombytes("L", size, random.Random(path.name).randbytes(size[0] * size[1])).save(path, quality=90)
     return path
 
 
 def type_at_terminal(server, line: str, answers: dict[str, str]) -> tuple[list[str], str]:
-    """Run a command that must succeed. Return its questions, and all that it has shown.
+    """Run a command that must succeed, and return its prompts and its full output.
 
-    `answers` are chosen by a part of their question. Any other question gets Enter.
+    The keys of `answers` are substrings of the prompts they answer. Any other prompt is answered with Enter.
     """
     program, *words = server.command(line)
     questions = []
@@ -80,7 +81,10 @@ def type_at_terminal(server, line: str, answers: dict[str, str]) -> tuple[list[s
 
 
 class Family:
-    """`photos`: all that the drive has confirmed. `key`: the access key of the phone's app."""
+    """A family's server and devices.
+
+    `photos` lists every photo whose upload the server has confirmed, and `key` is the phone app's access key.
+    """
 
     def __init__(self, stack, folder: Path, release, disks: tuple[str, ...] = DISKS) -> None:
         self._stack = stack
@@ -92,7 +96,7 @@ class Family:
         self.address = HOME_ADDRESS
         self.photos: list[Path] = []
         self.key = ""
-        self.browsers: dict[str, dict] = {}  # what each device's browser has stored
+        self.browsers: dict[str, dict] = {}  # browser storage state by device
         self.server = self.install_debian(self.home)
         if disks:
             self.server.add_disks(*disks, size_gb=DISK_GB)
@@ -106,7 +110,7 @@ class Family:
         return self._stack.enter_context(closing(BootedMachine(host, folder, self._release, has_program=False)))
 
     def download_tree(self) -> None:
-        """Put the files of the working tree into the parent's home folder, without the repository."""
+        """Copy the working tree into the parent's home folder, without the Git repository."""
         listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
         names = subprocess.check_output(listing, cwd=ROOT)
         archive = subprocess.check_output(["tar", "-c", "--ignore-failed-read", "--null", "-T-"], input=names, cwd=ROOT)
@@ -114,11 +118,11 @@ class Family:
         subprocess.run(self.server.command(unpack), input=archive, check=True)
 
     def type(self, line: str, answers: dict[str, str] | None = None) -> str:
-        """Type a line in the parent's home folder, and return what the terminal has shown."""
+        """Type a command in the parent's home folder, and return the terminal output."""
         return type_at_terminal(self.server, f"cd {LOGIN_HOME}; {line}", ANSWERS | (answers or {}))[1]
 
     def admin(self, words: str):
-        """Return the JSON of `admin`, or {} while the gateway does not answer."""
+        """Run an `admin` command and return its JSON output, or {} if the gateway isn't responding."""
         return json.loads(self.server.sh(f"sudo cloudgrpc admin {words} --json 2>/dev/null || true") or "{}")
 
     def wait(self, condition):
@@ -128,7 +132,7 @@ class Family:
         return wait_until(lambda: condition() or time.sleep(2), seconds=PATIENCE_S, describe=describe)
 
     def wait_until_well(self, node_count: int) -> None:
-        """Wait until each node has answered since this call, all copies are there, and nothing is warned of."""
+        """Wait until every node has sent a new heartbeat, no copies are missing, and there are no warnings."""
         began_at = self.wait(lambda: self.admin("--status"))["asked_at"]
 
         def is_well() -> bool:
@@ -139,14 +143,17 @@ class Family:
         self.wait(is_well)
 
     def wait_for_warning(self, words: str) -> list[str]:
-        """Return all warnings, once one has these words."""
+        """Wait for a warning that contains this text, and return all the warnings."""
         self.wait(lambda: words in str(self.admin("--status").get("warnings")))
         return self.admin("--status")["warnings"]
 
     def resolve(self, name: str) -> str:
-        """Ask the home network for a `.local` name as the phone, with a one-shot query of RFC 6762. "" is no answer."""
+        """Resolve a `.local` name from the phone with a one-shot mDNS query (RFC 6762).
+
+        Return "" if there's no response.
+        """
         labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
-        # The header announces one question, which asks for an IPv4 address.
+        # The header declares one question, which asks for an IPv4 address.
         query = struct.pack("!6H", 1, 0, 1, 0, 0, 0) + labels + struct.pack("!BHH", 0, 1, 1)
         with self.phone.call(lambda: socket.socket(type=socket.SOCK_DGRAM)) as line, suppress(TimeoutError):
             line.settimeout(2)
@@ -159,9 +166,9 @@ class Family:
         self.address = address
 
     def browse(self, device: str, visit, *, by_name: bool = False):
-        """Call `visit` with a tab in the browser of a device at home, which keeps its cookies for the next visit."""
+        """Call `visit` with a browser tab on a home device. The device keeps its cookies between visits."""
         page = f"http://{LOCAL_NAME}" if by_name else self.page
-        # The tests' Chromium has no resolver for multicast DNS, so it gets Avahi's answer.
+        # The tests' Chromium can't resolve multicast DNS names, so give it the address that Avahi returns.
         named_address = self.wait(lambda: self.resolve(LOCAL_NAME)) if by_name else "~NOTFOUND"
 
         def run():
@@ -178,13 +185,13 @@ class Family:
         return take_photo(self._folder / f"photo-{len(self.photos)}.jpg")
 
     def app(self, path: str, options: str = "") -> str:
-        """Send a request as the phone's app, which tries again while the drive starts."""
+        """Send a request as the phone app would, retrying while the server starts."""
         patience = f"--retry {PATIENCE_S // 5} --retry-delay 5 --retry-connrefused"
         curl = f"curl -fsS --noproxy '*' {patience} -u {OPERATOR}:{self.key}"
         return self.phone.sh(f"{curl} {options} '{self.page}{path}'")
 
     def notices(self) -> list[str]:
-        """Return the alerts under the parent's bell, the newest first."""
+        """Return the alerts in the parent's notifications, newest first."""
         cookies = "; ".join(f"{one['name']}={one['value']}" for one in self.browsers["phone"]["cookies"])
         curl = f"curl -fsS --noproxy '*' --cookie '{cookies}' -H 'Origin: {self.page}' --json {{}}"
         reply = self.phone.sh(f"{curl} {self.page}/api/HistoryService/ListNotices")
@@ -204,7 +211,7 @@ class Family:
 
 
 def store_by_page(tab: Tab, link: str, photo: Path) -> str:
-    """Sign in by the link, and upload the photo. Return a new access key of the account."""
+    """Sign in with the link, upload the photo, and return a new access key for the account."""
     tab.page.goto(link)
     assert not tab.page.evaluate("isSecureContext")
     tab.press("Open my files")

@@ -1,17 +1,19 @@
-"""Give a host of an `Internet` a Debian system of its own: its own processes, users, /etc, /opt and /var/lib.
+"""Give an `Internet` host its own Debian system, with separate processes, users, /etc, /opt and /var/lib.
 
-The program is installed there as pip would, in /opt/venv. Closing a machine kills its processes and loses its files.
+The program is installed in /opt/venv, as pip would install it. Closing a machine kills its processes and discards its
+files.
 
-A test prepares and inspects a machine as root. Each line that begins with `sudo` or `cloudgrpc` is typed by an ordinary
-user through the real sudo. A machine differs from a user's in these ways:
+Tests set up and inspect a machine as root. Commands that start with `sudo` or `cloudgrpc` are run by an ordinary user
+through the real sudo. A test machine differs from a user's machine in these ways:
 
-- It has the test host's packages and a stand-in for systemctl. Avahi and the time service are masked.
-  A `BootedMachine` has none of this.
-- It borrows the tests' Python, packages and source, which every user can read, and commands run in /srv.
-  `test_family_story` has none of these: it builds the program in a private home folder, with Debian's Python.
-- sudo asks for no password, which changes nothing in the command's environment.
-- `LANG` is C.UTF-8, as in Debian's cloud images. `test_mail_step` tries a French system.
-- It trusts only its world's certificate authorities, and finds names in /etc/hosts, because it has no way out.
+- It has the test host's packages and a fake systemctl. Avahi and the time service are masked. None of this applies to a
+  `BootedMachine`.
+- It borrows the tests' Python, packages and source code, which every user can read, and commands run in /srv. None of
+  this applies to `test_family_story`, which builds the program in a private home folder with Debian's Python.
+- sudo doesn't ask for a password. This has no effect on the command's environment.
+- `LANG` is C.UTF-8, as in Debian's cloud images. `test_mail_step` covers a French system.
+- It only trusts the certificate authorities of its test world, and resolves hostnames through /etc/hosts, because it
+  has no outside network access.
 """
 
 from __future__ import annotations
@@ -39,7 +41,7 @@ AS_LOGIN = [
     *("setpriv", f"--reuid={LOGIN}", f"--regid={LOGIN}", "--init-groups"),
     *("env", f"HOME={LOGIN_HOME}", "PATH=/usr/local/bin:/usr/bin:/bin"),
 ]
-# Debian's installer closes a home folder to other users, and gives the machine's name an address, which sudo looks up.
+# Debian's installer makes home folders private and gives the hostname an IP address, which sudo looks up.
 ADD_LOGIN = f"""
 useradd --create-home --user-group --no-log-init {LOGIN}
 chmod 700 {LOGIN_HOME}
@@ -49,7 +51,7 @@ WRITE_HOSTS = """
 (echo 127.0.0.1 localhost; echo 127.0.1.1 $(uname -n); cat) > /etc/hosts.new
 mv /etc/hosts.new /etc/hosts
 """
-# Until `setup` has put the program on the path, the user names it by its place.
+# Until `setup` has added the program to the PATH, the user runs it by its full path.
 SHELL_FUNCTIONS = f"""
 sudo() {{
     if [ "$1" = cloudgrpc ] && [ ! -e /usr/local/bin/cloudgrpc ]; then shift; set -- /opt/venv/cloudgrpc "$@"; fi
@@ -57,7 +59,7 @@ sudo() {{
 }}
 cloudgrpc() {{ {shlex.join(AS_LOGIN)} sudo cloudgrpc "$@"; }}
 """
-# These folders of a machine are folders of the test's own machine.
+# Folders on the test host that are mounted inside a machine, by mount point.
 BORROWED = {"/opt/python": sys.base_prefix, "/opt/source": str(ROOT), "/opt/packages": sysconfig.get_path("purelib")}
 BINDS = "\n".join(f"mkdir -p {inside}; mount --bind {shlex.quote(own)} {inside}" for inside, own in BORROWED.items())
 SYSTEM = f"""
@@ -74,8 +76,8 @@ echo /opt/python/lib > /etc/ld.so.conf.d/python.conf; ldconfig
 cat /proc/sys/kernel/random/uuid > /run/boot_id; mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 echo made; cat; exit
 """
-# The `setup` of an earlier release installs packages if it misses these programs, but a machine has no way to fetch
-# them. No test uses the programs, so a machine gets stand-ins that always fail.
+# In earlier releases, `setup` installs packages if these programs are missing, but a machine can't download them. No
+# test uses these programs, so a machine gets stubs that always fail.
 FORMERLY_NEEDED = ("heif-convert",)
 LAUNCHER = f"""#!{PYTHON}
 import os, sys
@@ -109,18 +111,18 @@ class Machine:
         self.write_hosts("")
 
     def write_hosts(self, lines: str) -> None:
-        """Replace the names of other machines in /etc/hosts."""
+        """Replace the entries for other machines in /etc/hosts."""
         self.sh(WRITE_HOSTS, lines)
 
     def command(self, script: str) -> list[str]:
-        """Return the command that runs a script as `sh` does, for a test that gives it a terminal."""
+        """Return the command that `sh` would use to run a script, for tests that run it in a terminal."""
         return [*self.prefix, "sh", "-ec", f"cd /srv; {SHELL_FUNCTIONS}{script}"]
 
     def _install_program(self) -> None:
         self.sh("cat > /opt/venv/cloudgrpc; chmod 755 /opt/venv/cloudgrpc; rm -f /usr/local/bin/cloudgrpc", LAUNCHER)
 
     def sh(self, script: str, text: str = "", exit_code: int = 0) -> str:
-        """Run shell commands as root in /srv, and return all that they print."""
+        """Run shell commands as root in /srv, and return their combined output."""
         command = self.command(script)
         done = subprocess.run(
             command, input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
@@ -134,9 +136,9 @@ class Machine:
         subprocess.run([*self.prefix, "dd", f"of={path}", "bs=1M", "status=none"], input=content, check=True)
 
     def release(self, name: str, commit: str = "", flaw: str = "") -> str:
-        """Install another release as pip would, and return its command.
+        """Install another release as pip would, and return the path of its executable.
 
-        `commit`: "" is the working tree. `flaw`: Python that each of its processes runs first.
+        An empty `commit` means the working tree. `flaw` is Python code that each of the release's processes runs first.
         """
         source = f"/opt/{name}/source" if commit else "/opt/source"
         self.sh(f"mkdir -p /opt/{name}/source")
@@ -151,14 +153,14 @@ class Machine:
         return f"/opt/{name}/cloudgrpc"
 
     def pack(self, version: str, flaw: str = "") -> str:
-        """Put an archive of the working tree with another version into /srv, and return its name."""
+        """Pack the working tree as the given version, save the archive in /srv, and return its file name."""
         name = f"cloudgrpc-{version}-linux-{platform.machine()}"
         program = self.release(name, flaw=f"import cloudgrpc; cloudgrpc.__version__ = {version!r}\n{flaw}")
         self.sh(f"tar -czf {name}.tar.gz -C /opt {program.removeprefix('/opt/')}")
         return f"{name}.tar.gz"
 
     def power_cut(self, *others: str) -> None:
-        """Kill the program's services and these further processes at one moment, and start the enabled services."""
+        """Kill the program's services and the given PIDs simultaneously, then start the enabled services."""
         pids = " ".join(others)
         self.sh(f"pids=$(awk 1 /run/cloudgrpc-*.pid); kill -STOP $pids {pids} || true; kill -9 $pids {pids} || true")
         for name in self.sh("cd /etc/systemd/system/multi-user.target.wants; ls -d cloudgrpc-*").split():

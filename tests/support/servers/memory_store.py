@@ -12,9 +12,9 @@ if TYPE_CHECKING:
 
 
 class MemoryStore:
-    """A chunk store in memory.
+    """An in-memory chunk store.
 
-    It behaves as `ChunkStore` specifies, except that the chunks are lost with the process.
+    It behaves as `ChunkStore` specifies, except that its chunks are lost when the process exits.
     """
 
     def __init__(self, name: str = "memory") -> None:

@@ -1,4 +1,4 @@
-"""Run a real PgBouncer in transaction mode, in front of a PostgreSQL of the tests."""
+"""Run a real PgBouncer in transaction mode in front of a test PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ query_wait_timeout = 10
 
 @contextmanager
 def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Database]:
-    """Yield the same database as it is reached through the pooler."""
+    """Yield the connection details for reaching the same database through PgBouncer."""
     program = installed("pgbouncer")
     port = free_port()
     settings, log = folder / f"pgbouncer-{port}.ini", folder / f"pgbouncer-{port}.log"

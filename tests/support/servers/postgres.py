@@ -45,7 +45,7 @@ os.setuid(user.pw_uid)
 os.execv(sys.argv[1], sys.argv[1:])
 """
 AS_OS_USER = [sys.executable, "-IS", "-c", CHANGE_USER]
-START_S = 60  # for a busy machine; usually it takes 1.2 s
+START_S = 60  # allows for a busy machine; start-up usually takes 1.2 s
 
 
 @dataclass(frozen=True)
@@ -71,13 +71,17 @@ class Database:
 
 
 class Postgres:
-    """A PostgreSQL server on a free port of 127.0.0.1, without passwords. `primary`: the server that it follows."""
+    """A PostgreSQL server on a free port of 127.0.0.1, with no passwords.
+
+    If `primary` is given, this server is its standby.
+    """
 
     host = "127.0.0.1"
     user = "postgres"
 
-    # The tests check SQL, not durability. A test about durability must turn fsync on. Autovacuum would collect
-    # statistics at random times and so change query plans. The tested plans are those without statistics.
+    # The tests check SQL, not durability, so a durability test must turn fsync back on. Autovacuum would collect
+    # statistics at random times, which would change the query plans. The tests cover the plans that are chosen without
+    # statistics.
     settings: tuple[str, ...] = ("fsync=off", "full_page_writes=off", "autovacuum=off", "max_connections=200")
 
     def __init__(self, reaper: Reaper, primary: Postgres | None = None, port: int = 0) -> None:
@@ -99,12 +103,12 @@ class Postgres:
         return Database(self.host, self.port, name, self.user)
 
     def replace(self, database: Database, template: Database) -> None:
-        """Replace a database by a copy of `template`, and end the connections to it."""
+        """Replace a database with a copy of `template`, closing any connections to it."""
         self.drop(database)
         self._sql(f"CREATE DATABASE {database.name} TEMPLATE {template.name}")
 
     def drop(self, database: Database) -> None:
-        """Delete a database. End connections to it, which a killed program may have left open."""
+        """Drop a database, closing any connections that a killed program has left open."""
         self._sql(f"DROP DATABASE IF EXISTS {database.name} WITH (FORCE)")
 
     def stop(self) -> None:
@@ -113,7 +117,7 @@ class Postgres:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def standby(self, port: int = 0) -> Postgres:
-        """Start a streaming standby. From now on, each commit waits for it."""
+        """Start a streaming standby. From then on, every commit waits for the standby."""
         standby = Postgres(self.reaper, self, port)
         self._wait_for_standbys("*")
         following = "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"
@@ -125,7 +129,7 @@ class Postgres:
         self._run("pg_ctl", "promote", "-D", self.folder / "data", "-w", "-t", START_S)
 
     def kill(self) -> None:
-        """End all processes of the server with SIGKILL."""
+        """Kill all of the server's processes with SIGKILL."""
         pid_file = self.folder / "data" / "postmaster.pid"
         children = [pid for (pid,) in self._sql("SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()")]
         for pid in (int(pid_file.read_text().split()[0]), *children):
@@ -150,7 +154,7 @@ class Postgres:
             return
         encoding = ("-E", "UTF8", "--locale=C")
         self._run("initdb", "-D", data, "-U", self.user, "-A", "trust", "--no-sync", *encoding)
-        # Not on the command line, where `standby` could not override it.
+        # Set this in the file, because `standby` couldn't override a command-line setting.
         with (data / "postgresql.conf").open("a") as file:
             file.write("synchronous_commit = off\n")
 
@@ -170,7 +174,7 @@ class Postgres:
         return {"LC_ALL": "C"}
 
     def _run(self, program: str, *words: object) -> None:
-        # Write the output to a file. The server inherits it, and would keep a pipe open.
+        # Send the output to a file, because the server would inherit a pipe and keep it open.
         with tempfile.TemporaryFile() as output:
             ran = subprocess.run(
                 [*(AS_OS_USER if _is_root() else []), str(self._programs() / program), *map(str, words)],
@@ -207,7 +211,7 @@ def wheel_install() -> Path:
 def _copy_install(target: Path) -> None:
     """Copy the binaries to a folder that every user can read.
 
-    The user nobody cannot read them in a checkout below a folder of mode 0700.
+    The `nobody` user can't read them if the checkout is inside a folder with mode 0700.
     """
     source = wheel_install()
     (target / INSTALL).mkdir(parents=True)
@@ -216,7 +220,7 @@ def _copy_install(target: Path) -> None:
     for part in ("bin", "lib", "share"):
         shutil.copytree(source / part, target / INSTALL / part, symlinks=True)
     libraries = source.parents[1] / LIBRARIES
-    if libraries.exists():  # only on Linux; the wheel for macOS has the libraries in another folder
+    if libraries.exists():  # Linux only; the macOS wheel keeps its libraries elsewhere
         shutil.copytree(libraries, target / LIBRARIES)
 
 

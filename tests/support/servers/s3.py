@@ -29,7 +29,8 @@ CODES = {403: "AccessDenied", 404: "NoSuchBucket", 500: "InternalError", 503: "S
 HANG_UP = -1
 LISTS = "list-type"
 
-# S3 alone starts much faster than all of moto. One thread, because moto's conditional writes are not atomic.
+# The S3 app alone starts much faster than all of moto. It runs in a single thread, because moto's conditional writes
+# aren't atomic.
 SERVE = """
 import logging, sys
 from moto.moto_server.werkzeug_app import create_backend_app
@@ -41,19 +42,19 @@ make_server("127.0.0.1", 0, create_backend_app("s3"), fd=int(sys.argv[1])).serve
 
 @dataclass
 class Fault:
-    """What happens to requests whose first line matches `pattern`."""
+    """A fault to inject into requests whose request line matches `pattern`."""
 
     pattern: str
-    status: int = 0  # the answer in place of the server's, or HANG_UP
+    status: int = 0  # status to return instead of the server's response, or HANG_UP
     delay_s: float = 0
-    is_applied: bool = False  # the server gets the request despite `status`
-    without: str = ""  # a pattern that is removed from the path and query
+    is_applied: bool = False  # forward the request even if `status` is set
+    without: str = ""  # pattern to remove from the path and query
     times: float = math.inf
     seen: int = 0
 
 
 class S3Server(ThreadingHTTPServer):
-    """The proxy, with the server behind it."""
+    """The fault-injecting proxy, with the moto server behind it."""
 
     request_queue_size = 256
 
@@ -63,7 +64,7 @@ class S3Server(ThreadingHTTPServer):
         self._counting = threading.Lock()
         with socket.create_server((HOST, 0), backlog=256) as listener:
             self._moto_port = listener.getsockname()[1]
-            # Lists have short pages, so that a few chunks need several.
+            # Use small listing pages, so that even a few chunks need pagination.
             words = ["env", "MOTO_S3_DEFAULT_MAX_KEYS=20", sys.executable, "-c", SERVE, str(listener.fileno())]
             self._moto = subprocess.Popen(words, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
         assert self.forward("PUT", f"/{BUCKET}")[0] == 200
@@ -79,19 +80,19 @@ class S3Server(ThreadingHTTPServer):
         return f"s3://{BUCKET}/{secrets.token_hex(6)}"
 
     def settings(self, **changed: Any) -> dict[str, Any]:
-        """Return [store]. Without endpoint and credentials, the client would turn to Amazon."""
+        """Return the [store] settings. Without an endpoint and credentials, the client would contact Amazon."""
         return {"endpoint": f"http://{HOST}:{self.server_port}", "key_id": "test", "secret": SECRET, **changed}
 
     def bucket(self, url: str, **changed: Any) -> Bucket:
         return Bucket(url, Store(**self.settings(**changed)))
 
     def node_arguments(self, url: str, **changed: Any) -> dict[str, Any]:
-        """Return the arguments of `Cluster.start_node` for a node on this server."""
+        """Return the `Cluster.start_node` arguments for a node that uses this server."""
         settings = {f"store_{key}": value for key, value in self.settings(**changed).items()}
         return {"more_words": ["--store", url], **settings}
 
     def objects(self, url: str) -> dict[str, bytes]:
-        """Return the objects below a prefix by their keys in it. Faults do not apply."""
+        """Return the objects under a prefix, by relative key. Injected faults don't apply."""
         prefix = url.removeprefix(f"s3://{BUCKET}/")
         listed = self.forward("GET", f"/{BUCKET}?list-type=2&max-keys=1000000&prefix={prefix}/")[2].decode()
         keys = re.findall(f"<Key>{prefix}/(.*?)</Key>", listed)
@@ -122,7 +123,7 @@ class S3Server(ThreadingHTTPServer):
         self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None
     ) -> tuple[int, dict[str, str], bytes]:
         with closing(http.client.HTTPConnection(HOST, self._moto_port, timeout=100)) as connection:
-            # moto wants a signature, but does not verify it.
+            # moto requires a signature, but doesn't verify it.
             connection.request(method, path, body, headers or {"Authorization": "AWS test:unverified"})
             response = connection.getresponse()
             return response.status, dict(response.getheaders()), response.read()

@@ -1,6 +1,6 @@
 """Run a real mail server on this machine, with TLS and authentication.
 
-It stores mails in memory, and fails on demand.
+It stores emails in memory, and fails on demand.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 USER = "drive@example.org"
 PASSWORD = "app pass-Word"
 OK = "250 OK"
-TRICKLE_S = 0.02  # pause between two bytes; a client's socket timeout never expires, because each byte restarts it
+TRICKLE_S = 0.02  # delay between bytes; each byte resets the client's socket timeout, so it never expires
 
 
 @dataclass(frozen=True)
 class Certificate:
-    """A self-signed certificate, which clients can trust as its own authority."""
+    """A self-signed certificate, which clients can trust as its own certificate authority."""
 
     file: Path
     key: Path
@@ -68,7 +68,7 @@ class Certificate:
 
 @dataclass(frozen=True)
 class Received:
-    """A received mail, with the sender and the recipients that the client named."""
+    """A received email, with its envelope sender and recipients."""
 
     sender: str
     recipients: list[str]
@@ -82,7 +82,7 @@ class Received:
 
     @property
     def link(self) -> str:
-        """The link that signs in."""
+        """The sign-in link."""
         (found,) = set(re.findall(r"\S+/signin#\S+", self.part("plain")))
         return str(found)
 
@@ -95,16 +95,17 @@ class Received:
 
 
 class MailServer(Controller):
-    """A mail server.
+    """A test mail server.
 
-    `security`: "ssl" or "starttls", as in the program's settings, or "plain" for a server without TLS.
+    `security` is "ssl" or "starttls", as in the program's settings, or "plain" for a server without TLS.
 
     These attributes can be changed at any time:
 
-    refused     recipients that the server rejects as unknown
-    stuck       recipients after which the server stops answering
-    manner      "polite"; "silent": accept connections, but never answer; "trickling": send single bytes without end
-    quotes      "password" or "mail": reject every password or mail, and repeat the received text in the error
+        refused     recipients that the server rejects as unknown
+        stuck       recipients that make the server stop responding
+        manner      "polite" (normal), "silent" (accept connections but never respond)
+                    or "trickling" (send one byte at a time, forever)
+        quotes      "password" or "mail": reject every password or email, and echo the received text in the error
     """
 
     def __init__(self, certificate: Certificate, security: str = "ssl", host: str = HOST, port: int = 0) -> None:
@@ -114,8 +115,8 @@ class MailServer(Controller):
         self.stuck: set[str] = set()
         self.manner = "polite"
         self.quotes = ""
-        self.is_relay = False  # take mail without a sign-in
-        self.is_throttling = False  # answer every sign-in as Gmail does after too many
+        self.is_relay = False  # accept email without authentication
+        self.is_throttling = False  # reject every login, as Gmail does after too many attempts
         self.received: list[Received] = []
         self.passwords: list[str] = []  # all passwords that clients have sent
         self.connections = 0
@@ -128,7 +129,7 @@ class MailServer(Controller):
             ssl_context=tls if security == "ssl" else None,
             tls_context=tls if security == "starttls" else None,
             require_starttls=security == "starttls",
-            # aiosmtpd does not count a connection that began with TLS as encrypted.
+            # aiosmtpd doesn't treat an implicit TLS connection as encrypted.
             auth_require_tls=security == "starttls",
             authenticator=self._authenticate,
             server_hostname="mail.test",
@@ -144,7 +145,7 @@ class MailServer(Controller):
         self.stop()
 
     def settings(self, **changes: Any) -> Mail:
-        """Return the settings with which the program uses this server."""
+        """Return the settings that the program needs to use this server."""
         told: dict[str, Any] = {"host": HOST, "port": self.port, "user": USER, "password": PASSWORD}
         told |= {"ca_file": str(self.certificate.file), "timeout_s": 10.0}
         if self.security != "plain":
@@ -157,9 +158,9 @@ class MailServer(Controller):
         return {f"mail_{key}": value for key in mail.__struct_fields__ if (value := getattr(mail, key)) != ""}
 
     def mail_to(self, address: str, after: int = 0) -> Received:
-        """Wait for a new mail to this address, and return it.
+        """Wait for a new email to this address, and return it.
 
-        `after`: how many mails the address had already received.
+        `after` is the number of emails that the address had already received.
         """
         return wait_until(
             lambda: [one for one in self.received if address in one.recipients][after:], f"mail for {address}"
@@ -219,7 +220,7 @@ class MailServer(Controller):
     async def _hang_up(self) -> None:
         """Close all connections.
 
-        Without this, those that are still being established would stay open when the event loop ends.
+        Otherwise, connections that are still being established would stay open when the event loop stops.
         """
         assert self.server is not None
         self.server.close()
@@ -244,7 +245,7 @@ class _Polite(SMTP):
 
 
 class _Rude(asyncio.Protocol):
-    """Never answers, or sends a greeting that never ends."""
+    """A protocol that never responds, or sends a greeting that never ends."""
 
     def __init__(self, transports: set[asyncio.Transport], *, is_trickling: bool) -> None:
         self._transports = transports

@@ -1,6 +1,6 @@
-"""Stand in for systemctl where no systemd runs: start a unit's command as its user, in its folder.
+"""A fake systemctl for machines without systemd. It runs a unit's command as the unit's user, in its working directory.
 
-It knows none of the units' confinement. It notes every start in /run/starts.
+It ignores the units' sandboxing options, and logs every start in /run/starts.
 """
 
 import os
@@ -25,10 +25,10 @@ def read_unit(name):
 
 
 def running(name):
-    with suppress(OSError):  # the process may end at any moment
+    with suppress(OSError):  # the process may exit at any moment
         pid = Path("/run", f"{name}.pid").read_text()
         status = Path("/proc", pid, "status").read_text()
-        if "zombie" not in status or "Threads:\t1\n" not in status:  # its ports are open until the last thread ends
+        if "zombie" not in status or "Threads:\t1\n" not in status:  # ports stay open until the last thread exits
             return int(pid)
     return 0
 

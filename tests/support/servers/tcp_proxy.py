@@ -17,16 +17,16 @@ BLOCK_BYTES = 64 << 10
 
 
 class Line:
-    """Listens on a port, and forwards every connection to the gateway.
+    """A proxy that listens on a port and forwards every connection to the gateway.
 
-    `up` controls the bytes from clients, and `down` the bytes from the gateway.
+    `up` controls traffic from the clients, and `down` controls traffic from the gateway.
     """
 
     def __init__(self, port: int, own_port: int = 0, connect: Callable[[], socket.socket] | None = None) -> None:
-        """`port`: the port of the gateway. `connect`: another way to reach it."""
+        """Start forwarding to the gateway at `port`, or through `connect` if it's given."""
         self.up = _Way()
         self.down = _Way()
-        self.is_down = False  # new connections are closed at once
+        self.is_down = False  # if True, new connections are closed immediately
         self._connect = connect or (lambda: socket.create_connection((HOST, port)))
         self._sockets: list[socket.socket] = []
         self._pumps: list[threading.Thread] = []
@@ -39,21 +39,21 @@ class Line:
         return self
 
     def __exit__(self, *_: object) -> None:
-        # Without this, `accept` would return one more connection, which nobody closes.
+        # Without this, `accept` would return one more connection, which would never be closed.
         self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         self._accepting.join(PATIENCE_S)
-        self.cut()  # a pump that still waits could read from the next socket that gets the same number
+        self.cut()  # otherwise a waiting pump could read from the next socket that reuses the file descriptor
         for each in self._sockets:
             each.close()
 
     @property
     def connections(self) -> int:
-        """How many connections were made so far."""
+        """The number of connections made so far."""
         return len(self._sockets) // 2
 
     def cut(self) -> None:
-        """End all connections and lose what was paused. New connections work."""
+        """Close all connections, discarding any paused data. New connections are still accepted."""
         for each in list(self._sockets):
             with suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
@@ -61,12 +61,12 @@ class Line:
             way.release()
 
     def drop(self) -> None:
-        """End all connections, and allow no new ones until `is_down` is cleared."""
+        """Close all connections, and reject new ones until `is_down` is cleared."""
         self.is_down = True
         self.cut()
 
     def wait_idle(self) -> None:
-        """Wait until all connections have ended and all their bytes were forwarded."""
+        """Wait until all connections have closed and all their data has been forwarded."""
         for pump in self._pumps:
             pump.join(PATIENCE_S)
             assert not pump.is_alive(), "a connection goes on"
@@ -92,9 +92,9 @@ class Line:
 class _Way:
     def __init__(self) -> None:
         self.count = 0  # forwarded bytes
-        self.reads = 0  # forwarded pieces; at least one for each round trip
-        self.bytes_s = 0  # the speed of each connection; 0 for no limit
-        self.garbles_after: int | None = None  # the first piece after this count has a wrong byte
+        self.reads = 0  # forwarded blocks; at least one per round trip
+        self.bytes_s = 0  # speed limit per connection; 0 for no limit
+        self.garbles_after: int | None = None  # corrupt one byte in the first block after this many bytes
         self._limit: int | None = None
         self._is_held = threading.Event()
         self._goes_on = threading.Event()

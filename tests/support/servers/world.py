@@ -1,4 +1,6 @@
-"""An Internet of namespaces with all that `setup` needs: a certificate authority, a mail server and names."""
+"""A simulated internet, built from network namespaces, with everything `setup` needs: a certificate authority, a mail
+server and hostnames.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +42,7 @@ PEBBLE = {
 
 
 class World:
-    """A certificate authority on the customer's machine, a mail server beside the drive, and names for them."""
+    """A certificate authority on the customer's machine, a mail server next to the gateway, and their hostnames."""
 
     def __init__(self, stack, folder):
         for program in ("caddy", "pebble", "curl", "setpriv", "ffmpeg"):
@@ -48,7 +50,7 @@ class World:
         self._stack, self._folder, self._machines = stack, folder, []
         self.internet = stack.enter_context(Internet())
         self.outside, self.rented = self.internet.host(), self.internet.host()
-        self.names = {DOMAIN: self.rented}  # hosts by name; `publish_names` spreads a change
+        self.names = {DOMAIN: self.rented}  # hosts by hostname; call `publish_names` after a change
         self.certificate = certificate = Certificate.make(
             folder, f"IP:127.0.0.1,DNS:acme.example.org,DNS:{DOMAIN},DNS:{CAMPAY}"
         )
@@ -78,20 +80,20 @@ class World:
         return machine
 
     def rent_another(self):
-        """Return the host of a further server, which has a mail server like the first."""
+        """Add and return a host for another server, with a mail server like the first host's."""
         host, mail = self.internet.host(), MailServer(self.certificate, "starttls", port=self.mail.port)
         host.inside.call(mail.__enter__)
         self._stack.callback(mail.__exit__)
         return host
 
     def setup_flags(self, server):
-        """Return the flags with which `setup` asks nothing on this server."""
+        """Return the flags that let `setup` run on this server without prompting."""
         server.sh("cat > /srv/password", PASSWORD)
         mail = f"--mail-server 127.0.0.1:{self.mail.port} --mail-user {USER} --mail-password-file /srv/password"
         return f"--yes --domain {DOMAIN} --email {OPERATOR} {mail} {ACME}"
 
     def open_campay(self):
-        """Serve the sandbox as Campay, under a name of this world. Return the flags of `setup` that sell through it."""
+        """Serve the Campay sandbox under a hostname in this world, and return the `setup` flags that use it."""
         campay = SandboxServer()
         self.outside.inside.call(campay.__enter__)
         self._stack.callback(campay.__exit__)
@@ -120,16 +122,20 @@ class World:
         return "\n".join(f"##### {machine.host.address}\n{machine.logs()}" for machine in self._machines)
 
     def news(self, part):
-        """Return the mails whose part with this title names the second node."""
+        """Return the emails that report node2 as offline in the section with this title."""
         texts = [mail.part("plain").replace("\r", "") for mail in self.mail.received]
         return [text for text in texts if re.search(rf"{part}:(\n- .*)*\n- node2 is offline", text)]
 
 
 class BootedWorld(World):
-    """A world whose servers and boxes boot the real systemd."""
+    """A world whose servers and remote nodes boot real systemd."""
 
     def machine(self, host, *, installs_ffmpeg=False):
-        """`installs_ffmpeg`: let `setup` install it, which takes a minute. Otherwise a failing stand-in is there."""
+        """Boot a machine on the host.
+
+        If `installs_ffmpeg` is true, `setup` installs ffmpeg, which takes a minute. Otherwise the machine gets a stub
+        that always fails.
+        """
         machine = self._add(BootedMachine(host, Path(tempfile.mkdtemp(prefix="machine-", dir=self._folder))))
         if not installs_ffmpeg:
             machine.sh("ln -s /bin/false /usr/local/bin/ffmpeg")

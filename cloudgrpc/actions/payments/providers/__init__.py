@@ -1,1 +1,1 @@
-"""The ways to pay, each in a module that implements `base.Provider`."""
+"""Payment providers. Each module implements `base.Provider`."""

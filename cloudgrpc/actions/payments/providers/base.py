@@ -1,8 +1,9 @@
-"""Define the interface of a way to pay, so that a purchase does not depend on how its money moves.
+"""The payment provider interface, which keeps purchases independent of how the money is moved.
 
-`Payments.buy` asks a provider for its terms, records the payment as pending, and lets the provider start it. The
-provider learns in its own way that the money has arrived, and then calls `meta.payments.crediting.complete`, which adds
-the storage and the receipt once. Prices, retries, cancelling, history and refunds are the same for all providers.
+`Payments.buy` asks a provider for its terms, records the payment as pending, and has the provider start it. Each
+provider has its own way of finding out that the money has arrived. It then calls `meta.payments.crediting.complete`,
+which adds the storage and the receipt exactly once. Prices, retries, cancellation, history and refunds work the same
+way for all providers.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Choice:
-    """How a buyer wants to pay, as the request says it. `method` is one of a provider's `methods`."""
+    """How the customer wants to pay, as given in the request. `method` is one of a provider's `methods`."""
 
     account_id: str
     method: str
@@ -31,33 +32,36 @@ class Choice:
 
 @dataclass(frozen=True)
 class Terms:
-    """What a provider adds to an order."""
+    """The details that a provider adds to an order."""
 
     masked_phone: str = ""
     sealed_phone: str = ""
     place: Place | None = None
-    # These limits hold besides the one for the account.
+    # Limits that apply in addition to the per-account limit.
     rate_limits: Sequence[RateLimit] = ()
 
 
 class Provider(Protocol):
-    """A way to pay."""
+    """A payment provider."""
 
     @property
     def methods(self) -> Collection[str]:
-        """The values of a payment's `provider` that this one serves."""
+        """The values of a payment's `provider` field that this provider handles."""
 
     async def mode(self, settings: SiteSettings, /) -> str:
-        """Return the mode of new payments, or "" if this provider cannot take money on this drive now."""
+        """Return the mode for new payments, or "" if this provider can't currently take money on this server."""
 
     async def terms(self, choice: Choice) -> Terms:
-        """Check a buyer's choice, without any effect. Raises: an error that tells the buyer what to change."""
+        """Validate the customer's choice, with no side effects.
+
+        Raises: an error that tells the customer what to change.
+        """
 
     async def start(self, payment: Payment, choice: Choice) -> None:
-        """Set a pending payment in motion. A retry calls this again, which must not move money twice."""
+        """Start a pending payment. Retries call this again, so it must not move money twice."""
 
     async def refresh(self, payment: Payment) -> None:
-        """Bring a payment up to date, because its buyer is looking at it."""
+        """Update a payment because its customer is viewing it."""
 
     async def close(self) -> None:
-        """End the background work, because the gateway stops."""
+        """Stop any background work when the gateway shuts down."""

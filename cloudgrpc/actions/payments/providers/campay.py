@@ -1,6 +1,6 @@
-"""Take money through Campay, which asks the buyer's phone to confirm it.
+"""Collect payments through Campay, which prompts the customer to confirm on their phone.
 
-The request to collect is sent at most once. `PaymentReconciler` then asks Campay for the result.
+The collection request is sent at most once. `PaymentReconciler` then polls Campay for the result.
 """
 
 from __future__ import annotations
@@ -35,16 +35,20 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# When the gateway stops, it waits this long for Campay's last answers.
+# How long the gateway waits for outstanding Campay responses when it shuts down.
 LAST_ANSWERS_S = 1.0
 
-# The steps of one collection that can each take a full timeout: waiting for its turn, getting a token, a refusal
-# because the token expired, getting another token, and the collection itself.
+# The number of steps in a collection that can each take a full timeout: waiting for its turn, getting a token, being
+# rejected because the token expired, getting a new token, and the collection itself.
 TIMEOUTS_OF_ONE = 5
 
 
 class CampayProvider:
-    """`campay`: None without a Campay account. `key` encrypts phone numbers, and hides them in rate limits."""
+    """The Campay payment provider.
+
+    `campay` is None if there's no Campay account. `key` is used to encrypt phone numbers and to hash them for rate
+    limits.
+    """
 
     methods = tuple(phones.OPERATORS)
 
@@ -65,7 +69,7 @@ class CampayProvider:
         return self._campay.mode if self._campay and settings.is_campay_country else ""
 
     async def terms(self, choice: Choice) -> Terms:
-        """Check the number, and limit its payments, so that nobody can make a phone ring all day.
+        """Validate the phone number and rate-limit its payments, so that no one can make a phone ring all day.
 
         Raises: PhoneWrong, OperatorWrong.
         """
@@ -79,9 +83,9 @@ class CampayProvider:
         )
 
     async def start(self, payment: Payment, choice: Choice) -> None:
-        """Collect the money. Continue even if the caller leaves, because the buyer may still be charged.
+        """Collect the money. Continue if the caller disconnects, because the customer may still be charged.
 
-        Raises: what `Campay.collect` raises, except Unclear.
+        Raises: anything that `Campay.collect` raises, except Unclear.
         """
         if self._campay is None:
             raise PaymentsOff
@@ -97,7 +101,10 @@ class CampayProvider:
             log.info("returning the last known status of payment %s: %s", payment.payment_id, error)
 
     async def close(self) -> None:
-        """Wait briefly for Campay's answers. Payments without one are unclear, and are checked after the next start."""
+        """Wait briefly for outstanding Campay responses.
+
+        Payments that don't get a response are unclear, and will be checked after the next start.
+        """
         if self._collecting:
             await asyncio.wait(self._collecting, timeout=LAST_ANSWERS_S)
         for task in self._collecting:
@@ -110,14 +117,14 @@ class CampayProvider:
             task.exception()
 
     async def _collect(self, campay: Campay, payment: Payment, phone: str) -> None:
-        """Send a payment's request to Campay, and record the outcome: a reference, a refusal, or that it is unclear.
+        """Send a collection request to Campay and record the outcome: a reference, a rejection or unclear.
 
-        The payment is first claimed in the database, so that only one caller ever sends its request.
+        The payment is marked as requested in the database first, so that only one caller ever sends the request.
         """
         payment_id = payment.payment_id
         drive = (await self._db.read(site.current, self._site)).title
         if not await self._db.run(payments.mark_requested, payment_id, self._answer_us):
-            # The payment was cancelled a moment ago.
+            # The payment has just been cancelled.
             return
         # Campay's history shows the description, but not always our ID.
         description = f"{drive} {payment.tier_name}, payment {payment_id}"
@@ -135,7 +142,7 @@ class CampayProvider:
     async def _note_reference(self, payment_id: str, reference: str, ussd_code: str) -> None:
         if await self._db.run(payments.collected, payment_id, reference, ussd_code, OFTEN_US):
             return
-        # A webhook may have recorded the same reference first. A different one needs an operator.
+        # A webhook may already have recorded the same reference. A different reference needs admin review.
         payment = await self._db.read(payments.known, payment_id)
         if payment.reference != reference:
             await self._db.run(payments.flag, payment_id, reasons.ReferenceInUse(reference=reference))

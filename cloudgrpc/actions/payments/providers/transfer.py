@@ -1,7 +1,7 @@
-"""Take money by a transfer, which the buyer sends to one of the operator's own numbers.
+"""Accept transfers, which the customer sends directly to one of the admin's own numbers.
 
-The gateway has nobody to ask: the buyer's claim and the operator's decision, both in `actions.payments.claims`, move
-the payment on.
+There's no service for the gateway to poll. Instead, the customer's claim and the admin's decision move the payment
+forward (see `actions.payments.claims`).
 """
 
 from __future__ import annotations
@@ -30,17 +30,17 @@ class TransferProvider:
         return TRANSFER if await self._db.read(places.current) else ""
 
     async def terms(self, choice: Choice) -> Terms:
-        """Find the chosen place. Raises: PlaceUnknown."""
+        """Look up the chosen payment number. Raises: PlaceUnknown."""
         for place in await self._db.read(places.current):
             if place.place_id == choice.place_id:
                 return Terms(place=place)
         raise PlaceUnknown
 
     async def start(self, payment: Payment, choice: Choice) -> None:
-        """Leave the payment pending, because the buyer sends the money."""
+        """Leave the payment pending, because the customer sends the money themselves."""
 
     async def refresh(self, payment: Payment) -> None:
-        """Do nothing, because the database already has all that is known."""
+        """Do nothing, because the database already has the latest known state."""
 
     async def close(self) -> None:
         """Do nothing, because a transfer has no background work."""

@@ -1,1 +1,1 @@
-"""AdminService, the gRPC service of operators, with one module for each topic."""
+"""AdminService, the gRPC service for admins, with one module per topic."""

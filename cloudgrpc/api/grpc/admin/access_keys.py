@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for the access keys of accounts."""
+"""Serve AdminService's RPCs for users' access keys."""
 
 from __future__ import annotations
 

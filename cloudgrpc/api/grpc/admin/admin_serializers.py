@@ -1,4 +1,4 @@
-"""Convert the cluster's status, nodes and accounts to the messages that operators get."""
+"""Convert the cluster's status, nodes and accounts to AdminService messages."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ UNMEASURED = -1.0
 
 
 def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatusResponse:
-    """Describe the cluster to operators. `started_at`: when this gateway started, in microseconds since 1970.
+    """Serialise the cluster's status. `started_at` is when this gateway started, in microseconds since 1970.
 
-    `promised_bytes` is the sum of all quotas with the payments under way, and `promisable_bytes` the limit for that
-    sum. `zone_safe_bytes` is how many bytes of files fit with each copy in another zone.
+    `promised_bytes` is the sum of all quotas, including payments in progress, and `promisable_bytes` is the limit on
+    that sum. `zone_safe_bytes` is how much file data fits with each copy in a different zone.
     """
     figures = overview.figures
     revenue_today = figures.revenue_today.get(overview.currency, 0)
@@ -97,11 +97,12 @@ def _concern(concern: Concern) -> pb.Concern:
 
 
 def node_info(node: NodeView) -> pb.NodeInfo:
-    """Describe a node to operators.
+    """Serialise a node for admins.
 
-    `copies_left` must still leave a draining node, and `copies_stuck` are those of them that have no good copy
-    anywhere. `way` is "inbound" or "tunnel". `earned` is how much of its share of chunks the node's proofs have earned,
-    from 0 to 1. `offered_bytes` is the capacity that the node reports, and `limit_bytes` an operator's cap on it.
+    `copies_left` counts the copies still to be moved off a draining node, and `copies_stuck` counts how many of them
+    have no good copy anywhere. `way` is "inbound" or "tunnel". `earned` is the fraction of its share of chunks that the
+    node has earned through its proofs, from 0 to 1. `offered_bytes` is the capacity that the node reports, and
+    `limit_bytes` is the admin's limit on that capacity.
     """
     row = node.record.row
     health = node.health
@@ -186,11 +187,12 @@ def user_details(details: Details) -> pb.UserDetailsResponse:
 
 
 def _chunk_counts(overview: Status) -> pb.ChunkCounts:
-    """Return the counts of chunks by the state of their copies.
+    """Return the number of chunks in each replication state.
 
-    `whole` chunks have all their copies, `missing` ones too few, and `lost` ones no good copy. `unreachable` are the
-    missing ones whose good copies are all on offline nodes. `unsealed` ones are not encrypted. `copies_promised` is the
-    number of copies on a healthy drive, which exceeds `copies_wanted` while there are too few nodes.
+    `whole` chunks have all their copies, `missing` chunks have too few, and `lost` chunks have no good copy.
+    `unreachable` counts the `missing` chunks whose good copies are all on offline nodes. `unsealed` chunks are
+    unencrypted. `copies_promised` is the number of copies in a healthy cluster; it exceeds `copies_wanted` while there
+    are too few nodes.
     """
     count = overview.count
     return pb.ChunkCounts(

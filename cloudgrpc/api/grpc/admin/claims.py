@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for transfers: the places to pay, and the claims that wait for a decision."""
+"""Serve AdminService's RPCs for money transfers: payment numbers, and claims awaiting a decision."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 @dataclass(kw_only=True)
 class AdminClaims:
     claims: Claims
-    # The gateway has an address or a webhook for alerts.
+    # Whether the gateway has an email address or webhook to send alerts to.
     has_alerts: bool
 
     async def ListClaims(self, _request: pb.ListClaimsRequest, _operator: Operator) -> pb.ListClaimsResponse:

@@ -62,16 +62,18 @@ class AdminCare:
     async def ListNodeBackups(
         self, request: pb.ListNodeBackupsRequest, _operator: Operator
     ) -> pb.ListNodeBackupsResponse:
-        """List the database backups that the nodes hold. `make_first` makes a new one before.
+        """List the database backups stored on the nodes. With `make_first`, create a new backup first.
 
-        A backup is whole if the nodes were told to keep all chunks that its files need. Suspect nodes hold pieces that
-        no gateway wrote, and unreadable backups are later ones that no key of this gateway opens.
+        `is_whole` means the nodes were told to keep every chunk that the backup's files need. Suspect nodes store
+        backup pieces that no gateway wrote. Unreadable backups are newer ones that none of this gateway's keys can
+        decrypt.
         """
         made_name = await self.node_backups.make() if request.make_first else ""
         found = await self.node_backups.find()
         listed = found.backups
         if made := found.by_name.get(made_name):
-            # Scripts take the first name for that of their backup, although a busy drive's log has gone on by now.
+            # Scripts assume the first entry is the backup they just made, even though a busy server's log has already
+            # moved on.
             listed = [one for one in listed if one.is_abandoned or one.position <= made.position]
         whole = await self.node_backups.intact(found)
         expiries = await self.timelines.expiries(found)
@@ -99,10 +101,10 @@ class AdminCare:
     async def RestoreMetadata(
         self, first: pb.RestoreMetadataRequest, operator: Operator, messages: AsyncIterator[pb.RestoreMetadataRequest]
     ) -> pb.RestoreMetadataResponse:
-        """Restore the database from a backup, which the nodes hold or the stream brings. The drive is then read-only.
+        """Restore the database from a backup on the nodes or in the request stream. The server becomes read-only.
 
-        With `is_later` nothing is restored. The stream then brings a newer backup than the restored one, and the links,
-        shares and accounts that had ended in it are ended here, too.
+        With `is_later`, nothing is restored. Instead, the stream contains a backup that's newer than the restored one,
+        and any links, shares and accounts that are inactive in that backup are deactivated here too.
         """
         if first.is_later:
             header, ended = await self.backups.apply_later(operator, _data(first, messages))
@@ -129,9 +131,9 @@ class AdminCare:
         return pb.RestoreNewerStateResponse(restored=_restored(restored))
 
     async def MoveDrive(self, request: pb.MoveDriveRequest, operator: Operator) -> pb.MoveDriveResponse:
-        """Take one step of moving the drive to another server.
+        """Run one step of moving the cluster to another server.
 
-        On the old server, "stop" makes the drive read-only and leaves a last backup on the nodes, and "cancel" undoes
+        On the old server, "stop" makes the cluster read-only and saves a final backup to the nodes, and "cancel" undoes
         that. On the new server, "take_over" restores that backup.
         """
         name = ""
@@ -154,7 +156,7 @@ class AdminCare:
     async def ReviewRestoredAccess(
         self, request: pb.ReviewRestoredAccessRequest, operator: Operator
     ) -> pb.ReviewRestoredAccessResponse:
-        """List the links, shares and accounts that a restore brought back, and apply the operator's action to them."""
+        """List the links, shares and accounts that a restore brought back, and apply the admin's action to them."""
         selection = Selection(request.user, request.with_accounts)
         found = await self.backups.review(operator, selection, request.action, request.page_size, request.page_token)
         return pb.ReviewRestoredAccessResponse(
@@ -171,17 +173,17 @@ class AdminCare:
     async def ReconcileCluster(
         self, request: pb.ReconcileClusterRequest, operator: Operator
     ) -> pb.ReconcileClusterResponse:
-        """Report how far nodes and payments were checked since a restore. With `open`, also allow changes again.
+        """Report progress on checking nodes and payments after a restore. With `open`, also allow writes again.
 
-        `force` opens the drive even if something was not checked yet.
+        `force` allows writes even if some checks haven't finished.
         """
         await self.timelines.wait_for_first_check()
-        # The replay takes over what the change log recorded after the backup. An unreadable log fails only a
-        # call that would open the drive without `force`.
+        # Replay what the change log recorded after the backup. An unreadable log is only an error when reopening the
+        # server for writes without `force`.
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.recovery.replay()
         found = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
-        # This learns the latest generation from the nodes, and leaves the new one there once the drive is open.
+        # Read the latest generation from the nodes, and store the new generation on them once the server is writable.
         await self.moving.look()
         return pb.ReconcileClusterResponse(
             success=True,

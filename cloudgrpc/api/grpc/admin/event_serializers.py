@@ -1,4 +1,4 @@
-"""Convert events to the messages that operators get."""
+"""Convert events to AdminService messages."""
 
 from __future__ import annotations
 
@@ -29,6 +29,6 @@ def event(record: EventRecord) -> pb.SystemEvent:
 
 
 def _timestamp(micros: int) -> str:
-    """Return the time with microseconds, because several events can fall within one millisecond."""
+    """Format a timestamp with microseconds, because several events can happen in the same millisecond."""
     moment = EPOCH + timedelta(microseconds=micros)
     return moment.isoformat(timespec="microseconds").replace("+00:00", "Z")

@@ -41,7 +41,7 @@ class AdminEvents:
             stop_at_end=request.stop_at_end,
         )
         async with self.feed.follow(feed_request, partial(self.admins.check_still, operator)) as following:
-            # Tells the client that the stream has begun, and where to continue if it breaks before the first event.
+            # Tell the client that the stream has started, and where to resume if it breaks before the first event.
             await context.send_initial_metadata(((rpc.EVENT_KEY, str(following.after)),))
             async for event in following.events():
                 yield views.event(event)

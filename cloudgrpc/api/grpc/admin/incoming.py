@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.payments.claim_lists import Claim
     from cloudgrpc.meta.payments.models import Payment
 
-# The operator sees this much of a row of her statement, which is enough to recognise its payer and its amount.
+# How much of a statement row the admin sees: enough to recognise the payer and the amount.
 ROW_LETTERS = 400
 
-# The console asks for these lists repeatedly, and often on mobile data.
+# The admin console polls these lists, often over mobile data.
 MAX_LISTED = 50
 
 

@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for public links. Operators can open only links that were reported."""
+"""Serve AdminService's RPCs for public links. Admins can only open links that have been reported."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.links.links import Links
     from cloudgrpc.core.accounts.operators import Operator
 
-# A report shows no more paths, so that 200 reports fit into one message.
+# Maximum paths per report, so that 200 reports fit in one message.
 MAX_PATHS = 5
 
 

@@ -41,7 +41,7 @@ class AdminNodes:
         )
 
     async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: Operator) -> pb.RemoveNodeResponse:
-        """Remove a node, or with `dry_run` only report what that would lose. `lost` allows a node that is not empty."""
+        """Remove a node, or with `dry_run` only report what would be lost. `lost` allows a non-empty node."""
         if request.dry_run:
             loss = await self.node_care.loss(request.node_id, is_lost=request.lost)
         else:

@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for payments: lists, totals, and what an operator must do by hand."""
+"""Serve AdminService's RPCs for payments: lists, totals and manual admin actions."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class AdminPayments:
     payment_admin: PaymentAdmin
     site: SiteAdmin
     claims: Claims
-    # This is the mode of the Campay account, as in `config.Campay.mode`.
+    # The Campay account's mode, as in `config.Campay.mode`.
     mode: str
 
     async def ListPayments(self, request: pb.ListPaymentsRequest, _operator: Operator) -> pb.ListPaymentsResponse:
@@ -50,7 +50,7 @@ class AdminPayments:
         wanted = filter_of("", request.user, request.since, request.until)
         settings, _ = await self.site.read()
         currency = _checked_currency(request.currency) or settings.currency
-        # Campay holds only XAF, so its mode and its balance say nothing about totals in another currency.
+        # Campay only handles XAF, so its mode and balance don't apply to totals in other currencies.
         is_campay_currency = currency == DEFAULT_CURRENCY
         reply = _totals(await self.payment_admin.totals(wanted, currency), self.mode if is_campay_currency else "")
         reply.has_places = bool(await self.claims.places())
@@ -118,17 +118,17 @@ class AdminPayments:
 
 
 def _checked_currency(typed: str) -> str:
-    """Return the code of a currency in capitals, or "" for none. Raises: InvalidField."""
+    """Return the currency code in upper case, or "" if none was given. Raises: InvalidField."""
     if not re.fullmatch("([A-Za-z]{3})?", typed):
         raise InvalidField(field="currency", reason=SITE_RULES["currency"])
     return typed.upper()
 
 
 def _totals(totals: Totals, mode: str) -> pb.PaymentTotalsResponse:
-    """Return the sums of payments. `mode`: that of the Campay account in use, such as "production".
+    """Serialise the payment totals. `mode` is the mode of the current Campay account, such as "production".
 
-    `collected_xaf` is what reached the balance at Campay in this mode, after its fees. `unclear` counts the payments
-    for which it is unknown whether money moved, and `attention` those that need an operator.
+    `collected_xaf` is the amount added to the Campay balance in this mode, after fees. `unclear` counts payments where
+    we don't know whether the money was transferred, and `attention` counts those that need an admin.
     """
     ended = sum(totals.by_state.get(state, 0) for state in ENDED)
     paid_xaf, fees_cents = totals.by_mode.get(mode, (0, 0))

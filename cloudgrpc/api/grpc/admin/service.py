@@ -41,4 +41,4 @@ class AdminService(
     AdminLinks,
     AdminAccessKeys,
 ):
-    """Serve all RPCs for operators."""
+    """Serve all admin RPCs."""

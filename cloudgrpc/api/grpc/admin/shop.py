@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for vouchers and for the shop's report."""
+"""Serve AdminService's RPCs for vouchers and the shop report."""
 
 from __future__ import annotations
 

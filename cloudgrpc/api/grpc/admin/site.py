@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for the site's settings and for invitations."""
+"""Serve AdminService's RPCs for site settings and invitations."""
 
 from __future__ import annotations
 
@@ -99,11 +99,11 @@ class AdminSite:
 
 
 def _complete_tier(tier: pb.TierSetting, former: Tier | None) -> None:
-    """Fill in `days` and `price_xaf` for clients that do not set them. `former` is the tier before this change."""
-    # A client that knows no durations must not make a tier last forever.
+    """Fill in `days` and `price_xaf` for clients that don't set them. `former` is the tier before this change."""
+    # A client that doesn't support durations must not accidentally make a tier last forever.
     if not tier.HasField("days"):
         tier.days = former.days if former else 0
-    # A client reads the price under both its names, changes one, and may send the other back as it was.
+    # Clients receive the price in two fields, and may change one while sending the other back unchanged.
     is_price_changed = former is None or tier.price != former.price_xaf
     if not tier.price_xaf or (tier.price and is_price_changed):
         tier.price_xaf = tier.price
@@ -114,12 +114,12 @@ def _text(typed: str) -> str:
 
 
 def _texts(typed: Mapping[str, str]) -> dict[str, str]:
-    """Tidy the texts of several languages, and leave out the empty ones."""
+    """Clean up the text for each language, and drop any that are empty."""
     return {tag.replace("-", "_"): _text(text) for tag, text in typed.items() if _text(text)}
 
 
 def _values(settings: pb.SiteSettings) -> dict[str, Any]:
-    """Convert the message to plain values by the names of the site's settings, and tidy what the operator has typed."""
+    """Convert the message to a dict keyed by site setting name, and clean up the admin's input."""
     values: dict[str, Any] = {
         "join": settings.join,
         "sells": settings.sells,
@@ -139,7 +139,7 @@ def _values(settings: pb.SiteSettings) -> dict[str, Any]:
 
 
 def _domains(typed: Iterable[str]) -> list[str]:
-    """Return the distinct domains in order. "@Example.org" becomes "example.org"."""
+    """Return the domains normalised, deduplicated and sorted. "@Example.org" becomes "example.org"."""
     return sorted({_text(domain).removeprefix("@").lower() for domain in typed})
 
 

@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs by which operators allow deletions and retry previews."""
+"""Serve AdminService's maintenance RPCs, which let admins allow deletions and retry previews."""
 
 from __future__ import annotations
 
@@ -26,10 +26,11 @@ class AdminUpkeep:
         return pb.ConfirmClockResponse(success=True)
 
     async def ReclaimSpace(self, request: pb.ReclaimSpaceRequest, operator: Operator) -> pb.ReclaimSpaceResponse:
-        """Delete unused chunks before their grace period ends, or with `dry_run` only report what that frees and costs.
+        """Delete unused chunks before their grace period ends, or with `dry_run` only report the effect.
 
-        The cost is the content that recent backups lose. `until_us` comes from a dry run, so that no more is deleted
-        than it showed. `waiting_bytes` lie on absent nodes, which delete them when they return.
+        The response shows the space freed and the content that recent backups lose. `until_us` comes from a dry run, so
+        that nothing is deleted beyond what the dry run showed. `waiting_bytes` is data on offline nodes, which will
+        delete it when they reconnect.
         """
         price = await self.reclaiming.price(request.until_us if request.HasField("until_us") else None)
         waiting = 0 if request.dry_run else await self.reclaiming.reclaim(operator, price.until_at)

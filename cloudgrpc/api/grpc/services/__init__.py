@@ -1,1 +1,1 @@
-"""The gRPC services of users and nodes, with one module each."""
+"""The gRPC services for users and nodes, one per module."""

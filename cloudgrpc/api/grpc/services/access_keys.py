@@ -1,4 +1,4 @@
-"""Serve AuthService's RPCs for access keys."""
+"""Serve the access key RPCs of AuthService."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.devices import Backup
 
-# The list shows this many missing files of one device.
+# The maximum number of missing files listed per device.
 SHOWN_MISSING = 20
 
 
@@ -57,7 +57,7 @@ class AccessKeyCalls:
 
 
 def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
-    """Check the options of a new key. Raises: InvalidField."""
+    """Validate the options for a new key and return them as `KeyTerms`. Raises: InvalidField."""
     folder = tuple(filter(None, options.folder.split("/")))
     for name in folder:
         paths.check_name(name, "folder")

@@ -1,4 +1,4 @@
-"""Serve SharingService's RPCs for albums."""
+"""Serve the album RPCs of SharingService."""
 
 from __future__ import annotations
 

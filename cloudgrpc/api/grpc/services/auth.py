@@ -1,4 +1,4 @@
-"""Serve AuthService: sign-in by e-mail code or passkey, sessions, and the user's own account."""
+"""Serve AuthService: sign-in by email code or passkey, sessions, and the user's own account."""
 
 from __future__ import annotations
 
@@ -49,12 +49,13 @@ class AuthService(AccessKeyCalls):
         self._own_account = own_account
 
     async def SendOTP(self, request: pb.SendOTPRequest, _caller: None) -> pb.SendOTPResponse:
-        """Send a sign-in code by mail, or print it in the gateway's output if mail is not configured.
+        """Email a sign-in code, or print it in the gateway's output if email isn't configured.
 
-        With `accept_recent`, a request that comes too early succeeds without a new code while the last one is valid.
-        `accounts_only` means that few mails are left today, so only addresses with an account get one.
+        With `accept_recent`, a request that arrives too soon succeeds without sending a new code, as long as the
+        previous code is still valid. `accounts_only` means that today's email allowance is nearly used up, so only
+        addresses that have an account receive a code.
         """
-        # With a valid token, rate limits count the rest of this call against that device.
+        # If the device token is valid, the rest of this call counts against that device's rate limits.
         self._accounts.recognize(request.device_token)
         wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
         if wait_s:
@@ -74,11 +75,11 @@ class AuthService(AccessKeyCalls):
         return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}. It expires in 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _caller: None) -> pb.VerifyOTPResponse:
-        """Check a mailed code or the token of a mailed link. Return the token that Login and Enroll take as proof.
+        """Verify an emailed code or link token, and return the verification token for Login and Enroll.
 
-        The device token in the answer identifies this device to the rate limits of later sign-ins.
+        The device token in the response identifies this device for rate limiting on later sign-ins.
         """
-        # With a valid token, rate limits count the rest of this call against that device.
+        # If the device token is valid, the rest of this call counts against that device's rate limits.
         self._accounts.recognize(request.device_token)
         if request.link_token:
             token, device = await self._accounts.verify_link(request.email, request.link_token)
@@ -145,7 +146,7 @@ class AuthService(AccessKeyCalls):
             created_at=rfc3339(caller.created_at),
             session_expires_at=rfc3339(caller.session_expires_at),
             closes_at=rfc3339(caller.closes_at),
-            # This is the time of this call, by the server's clock.
+            # The time of this call according to the server's clock.
             asked_at=rfc3339(caller.read_at),
             key_name=caller.key.name if caller.key else "",
             key_read_only=caller.key is not None and caller.key.is_read_only,

@@ -1,4 +1,4 @@
-"""Serve StorageService's RPCs for the largest files and for duplicates."""
+"""Serve the StorageService RPCs for large files and duplicates."""
 
 from __future__ import annotations
 

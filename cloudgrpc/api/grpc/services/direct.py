@@ -1,4 +1,4 @@
-"""Serve DirectService: tickets and receipts for chunks that travel between clients and nodes."""
+"""Serve DirectService: tickets and acknowledgements for chunk transfers between clients and nodes."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.network.rpc import Tls
 
-# Further entries in a request's list of nodes are ignored.
+# The maximum length of a node list in a request. Extra entries are ignored.
 MAX_NODES = 1000
 
 
@@ -32,7 +32,7 @@ Tickets = TypeVar("Tickets", pb.GetDownloadTicketsResponse, pb.GetUploadTicketsR
 
 
 class DirectService:
-    """`tls`: returns the gateway's credentials within the cluster; None for plaintext."""
+    """Implements DirectService. `tls` returns the gateway's cluster credentials, or is None for plaintext."""
 
     def __init__(
         self,
@@ -60,10 +60,10 @@ class DirectService:
     async def GetDownloadTickets(
         self, request: pb.GetDownloadTicketsRequest, caller: Caller
     ) -> pb.GetDownloadTicketsResponse:
-        """Return the tickets with which a client reads a part of a file from the nodes, and the key to decrypt it.
+        """Return tickets for reading part of a file directly from the nodes, and the key to decrypt it.
 
-        With `doubted_node_id` there are no tickets. That node is asked to verify its copy of the chunk at `offset`
-        instead.
+        If `doubted_node_id` is set, no tickets are returned. Instead, that node is asked to verify its copy of the
+        chunk at `offset`.
         """
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
@@ -83,7 +83,7 @@ class DirectService:
         )
 
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
-        """Record the chunks that a client has sent to nodes, and return the IDs of those that miss their quorum."""
+        """Record the chunks a client has sent to nodes, and return the IDs of any that didn't reach quorum."""
         if len(request.chunks) > PAGE_CHUNKS:
             raise InvalidField(field="chunks", reason=f"must contain at most {PAGE_CHUNKS} items per request")
         upload_id = valid_upload_id(request.upload_id)

@@ -90,15 +90,15 @@ class FileService(HidingCalls, OnThisDayCalls):
         return pb.UploadFilesResponse(success=True, outcomes=map(small_files.outcome, outcomes))
 
     async def DownloadFile(self, request: pb.DownloadFileRequest, caller: Caller, context: Context) -> None:
-        """Write to the context instead of yielding, to notice a reader that stalls."""
+        """Stream a file. This writes to the context instead of yielding, so it can detect a stalled reader."""
         length = request.length if request.HasField("length") else None
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, length)
         info = serializers.info(opened.file, opened.offset, opened.length)
         info.suits_direct = opened.suits_direct
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
-        # A client that prefers it gets no content here for a large encrypted part, and fetches it from the nodes
-        # instead.
+        # For a large encrypted range, a client that prefers direct downloads gets no content here and fetches it from
+        # the nodes instead.
         if not (info.suits_direct and request.prefers_direct):
             await self._downloads.send(opened, lambda piece: context.write(pack_data(piece)))
 
@@ -107,13 +107,13 @@ class FileService(HidingCalls, OnThisDayCalls):
         return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded(*one) for one in found])
 
     async def ListFiles(self, request: pb.ListFilesRequest, caller: Caller) -> pb.ListFilesResponse:
-        """Return a page of a folder's entries, or only the folder's stamp if it equals the client's `known_stamp`.
+        """Return a page of a folder's entries, or just its change token if that matches `known_stamp`.
 
-        `is_brief` asks for a faster list with few fields. If `rename_count` differs between two pages, a renamed entry
-        may have been missed. For the root folder, `with_shares` adds the newest shares from other people.
+        `is_brief` requests a faster listing with fewer fields. If `rename_count` differs between two pages, a renamed
+        entry may have been missed. For the root folder, `with_shares` adds the newest shares from other people.
         """
         folder_id = serializers.folder_id(request.folder_id)
-        # The stamp is read first. After a change in between, the next stamp then differs.
+        # Read the change token before the listing. If the folder changes in between, the next token will differ.
         stamp = await self._files.stamp(caller, folder_id) if request.with_stamp or request.known_stamp else ""
         if stamp and stamp == request.known_stamp:
             return pb.ListFilesResponse(success=True, stamp=stamp)
@@ -211,7 +211,7 @@ class FileService(HidingCalls, OnThisDayCalls):
         )
 
     async def ResolvePath(self, request: pb.ResolvePathRequest, caller: Caller) -> pb.ResolvePathResponse:
-        # With `loosely`, a name also matches one that differs only in the kind of spaces or in direction marks.
+        # With `loosely`, names also match if they differ only in the type of space or in text direction marks.
         found = await self._files.resolve(
             caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
         )
@@ -220,10 +220,10 @@ class FileService(HidingCalls, OnThisDayCalls):
             path=found.reached.path,
             owner_email=found.reached.owner_email,
             permission=found.reached.permission,
-            # The API calls a share's ID its token.
+            # The API refers to a share's ID as its token.
             share_token=found.reached.share_id,
             has_members=request.with_members and await self._sharing.has_members(found.reached),
-            # A folder's stamp changes with anything in or below it.
+            # A folder's change token changes whenever anything in it or below it changes.
             **serializers.entry(found.entry, with_stamp=True),
         )
         if request.HasField("listing") and response.HasField("folder"):
@@ -252,7 +252,7 @@ class FileService(HidingCalls, OnThisDayCalls):
             joins_live_photos=request.join_live_photos,
             search=_photo_search(request.search),
         )
-        # As in ListFiles, the stamp is read first, so that it is never newer than the list.
+        # As in ListFiles, read the change token first so that it's never newer than the listing.
         stamp = await self._files.stamp(caller, wanted.folder_id)
         months = await self._searching.photo_months(caller, wanted)
         return pb.ListPhotoMonthsResponse(
@@ -337,7 +337,7 @@ def _deletion_message(is_trashed: bool) -> str:
 
 
 def _check_size(response: ListResponse) -> ListResponse:
-    """Return the response. Raises: ListTooLong if it exceeds the size of a message."""
+    """Return the response unchanged. Raises: ListTooLong if it exceeds the maximum message size."""
     if response.ByteSize() > rpc.MESSAGE_BYTES:
         raise ListTooLong
     return response

@@ -1,4 +1,4 @@
-"""Serve FileService's RPCs for hidden photos, and for the marks of an import."""
+"""Serve the FileService RPCs for hiding photos and for importing their dates and flags."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Serve HistoryService: the trash, older versions, and the history of the user's files and account."""
+"""Serve HistoryService: the trash, previous versions, and the history of the user's files and account."""
 
 from __future__ import annotations
 
@@ -52,9 +52,9 @@ class HistoryService(NoticeCalls):
         )
 
     async def PreviewRewind(self, request: pb.PreviewRewindRequest, caller: Caller) -> pb.PreviewRewindResponse:
-        """Report what putting a folder back to an earlier moment would change, without changing it.
+        """Report what rewinding a folder to an earlier point in time would change, without changing anything.
 
-        `reaches_others` means that a link or share would get a file or folder back.
+        `reaches_others` means that a file or folder would reappear in a link or share.
         """
         moment = micros_of(request.moment, "moment") if request.moment else None
         preview = await self._rewinds.preview(
@@ -180,10 +180,10 @@ def _loss(loss: Loss) -> pb.Loss:
 
 
 def _version_entry(content: Content) -> pb.VersionEntry:
-    """Describe one version of a file.
+    """Serialize one version of a file.
 
-    An extra version is kept beyond the version limit while storage is free, and does not count in the quota. An
-    unpublished one was never shown by a link or share of the file, and would be once it is restored.
+    An extra version is kept beyond the version limit while there is free storage, and doesn't count towards the quota.
+    An unpublished version has never been visible through a link or share of the file, but would be if it were restored.
     """
     return pb.VersionEntry(
         version=content.version,

@@ -1,4 +1,4 @@
-"""Serve JoinService: issue a node's certificate to a machine that has a join code, or the key of an expired one."""
+"""Serve JoinService: issue a node certificate to a machine with a join code or an expired certificate's key."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Serve SharingService's RPCs for public links."""
+"""Serve the public link RPCs of SharingService."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Serve the gateway's half of NodeService: registration, heartbeats, tunnels and renewal of certificates."""
+"""Serve the gateway's half of NodeService: registration, heartbeats, tunnels and certificate renewal."""
 
 from __future__ import annotations
 
@@ -66,10 +66,10 @@ class NodeService(NodeServiceServicer):
         self._joining = joining
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, _context: Context) -> pb.RegisterNodeResponse:
-        """Register a node, and tell it the cluster's ID, the interval of heartbeats and the revoked certificates.
+        """Register a node, and send it the cluster ID, the heartbeat interval and the revoked certificates.
 
-        `way` says whether this gateway calls the node at its address or through tunnels. `peer` is the node's address
-        as the gateway sees it, by which the node notices that its router's address has changed.
+        `way` says whether this gateway connects to the node's address or uses tunnels. `peer` is the node's IP address
+        as seen by the gateway, which lets the node detect that its router's address has changed.
         """
         registration = check_introduction(
             node_id=request.node_id,
@@ -102,10 +102,10 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Heartbeat(self, request: pb.HeartbeatRequest, _context: Context) -> pb.HeartbeatResponse:
-        """Record a node's usage, clock, refused calls and version, and answer with what the node must know or do.
+        """Record a node's usage, clock, rejected calls and version, and respond with updates and instructions.
 
-        `new_host` is set if the node still calls the drive by a former name. `is_stopped` means that the drive is
-        moving to another server. `authorities` is empty unless the node must trust other ones.
+        `new_host` is set if the node is still using one of the cluster's previous hostnames. `is_stopped` means that
+        the cluster is moving to another server. `authorities` is empty unless the node needs to trust different CAs.
         """
         await self._nodes.heartbeat(
             request.node_id,
@@ -114,7 +114,7 @@ class NodeService(NodeServiceServicer):
             max(0, request.chunk_count),
             is_read_only=request.read_only,
             read_only_reason=_problem(request),
-            # Nodes of release 0.1.0 name no clock, so their address stands for their machine.
+            # Nodes running 0.1.0 don't send a clock ID, so their IP address identifies the machine instead.
             machine=reason_line(request.clock_id) or VISITOR.get().host,
             offered_bytes=min(max(0, request.storage_capacity), MAX_BYTES),
         )
@@ -126,7 +126,7 @@ class NodeService(NodeServiceServicer):
         order = await self._upgrades.hear(request.node_id, _report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         kit = await self._kits.news(request.kit.kit_id, request.kit.code_made_at) if request.HasField("kit") else b""
-        # The answer has no message, because nobody reads it, and the holder of a box pays for every byte.
+        # The response has no message, because no one reads it and whoever hosts a remote node pays for every byte.
         return pb.HeartbeatResponse(
             success=True,
             sealed_kit=kit,
@@ -141,9 +141,10 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Tunnel(self, requests: AsyncIterator[pb.TunnelRequest], context: Context) -> None:  # type: ignore[override]
-        """Offer a node's stream as a tunnel through which this gateway can call it. See `network/tunnels.py`.
+        """Use a node's stream as a tunnel through which this gateway can call it. See `network/tunnels.py`.
 
-        The first message says which store of the node opened it. The call lasts until the tunnel has ended.
+        The first message identifies which instance of the node's store opened the tunnel. The call lasts until the
+        tunnel closes.
         """
         node_id = node_named(requests, context)
         hello = await anext(requests, pb.TunnelRequest())
@@ -162,7 +163,7 @@ class NodeService(NodeServiceServicer):
         self, request: pb.RenewCertificateRequest, _context: Context
     ) -> pb.RenewCertificateResponse:
         caller = CALLER.get()
-        # There is no identified caller on a port that requires no certificates.
+        # The caller isn't identified on a port that doesn't require certificates.
         if caller is None:
             raise IdentityWrong(method="RenewCertificate", needed=f"node {request.node_id!r}", shown="none")
         issued = await self._joining.renew(request.node_id, caller.serial, request.csr)

@@ -1,4 +1,4 @@
-"""Serve the node's half of NodeService: chunks on its disk."""
+"""Serve the node's half of NodeService: the chunks on its disk."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ SERVICE = "cloudstorage.NodeService"
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
-# This stands for grpc.RpcMethodHandler, whose attributes have no types.
+# An alias for grpc.RpcMethodHandler, whose attributes are untyped.
 Handler = Any
 
 
 class NodeDiskService(NodeServiceServicer):
-    """Store and send chunks for the gateway and other nodes.
+    """Stores and serves chunks for the gateway and other nodes.
 
-    `meters` counts the bytes that they write to this disk and read from it.
+    `meters` counts the bytes they write to and read from this disk.
     """
 
     def __init__(self, disk: NodeDisk, meters: Meters, direct: Direct | None) -> None:
@@ -65,7 +65,7 @@ class NodeDiskService(NodeServiceServicer):
         raise NotImplementedError
 
     async def StoreChunk(self, request: Any, context: Context) -> pb.StoreChunkResponse:
-        """Store a chunk. `request` is a Chunk, which `add_node_disk` takes from the message without a copy."""
+        """Store a chunk. `request` is a Chunk, which `add_node_disk` extracts from the message without copying."""
         await self._disk.store.put(request)
         self._count_in(len(request.data))
         return pb.StoreChunkResponse(success=True)
@@ -73,7 +73,7 @@ class NodeDiskService(NodeServiceServicer):
     async def StoreChunks(self, request: pb.StoreChunksRequest, context: Context) -> pb.StoreChunksResponse:
         """Store several chunks.
 
-        Only one chunk more than allowed is unpacked. That is enough to refuse the call, and unpacking all of them would
+        At most one chunk over the limit is unpacked. That's enough to reject the call, and unpacking them all would
         block the event loop.
         """
         chunks = [Chunk(one.chunk_id, one.chunk_data, one.checksum) for one in request.chunks[: MAX_PUT + 1]]
@@ -89,7 +89,7 @@ class NodeDiskService(NodeServiceServicer):
         )
 
     async def RetrieveChunk(self, request: pb.RetrieveChunkRequest, context: Context) -> Any:
-        """Return the serialized response, with a single copy of what was read from the disk."""
+        """Return the serialized response, copying the data read from disk only once."""
         packed, length = await self._disk.store.get_as(request.chunk_id, _pack_chunk)
         self._count_out(length)
         return packed
@@ -133,9 +133,10 @@ class NodeDiskService(NodeServiceServicer):
 
 
 class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
-    """Refuse calls until the node has joined its cluster, and calls that are meant for another node.
+    """Rejects calls meant for another node, and calls made before this node has joined its cluster.
 
-    The gateway may send a chunk before its answer to our registration arrives. Such a call waits up to `patience_s`.
+    The gateway may send a chunk before its response to our registration arrives, so an early call waits for up to
+    `patience_s`.
     """
 
     def __init__(self, node_id: str, patience_s: float = 2.0) -> None:
@@ -175,7 +176,7 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
 def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters, direct: Direct | None = None) -> None:
     """Serve a node's chunks on this server. `direct` returns what gateways need to issue tickets to clients.
 
-    StoreChunk and RetrieveChunk get handlers of their own, which avoid protobuf's copies of the chunk's bytes.
+    StoreChunk and RetrieveChunk get custom handlers so that protobuf doesn't copy the chunk data.
     """
     service = NodeDiskService(disk, meters, direct)
     handlers: dict[str, Any] = {
@@ -200,7 +201,7 @@ def _retrieved(found: Chunk | CloudError) -> pb.RetrievedChunk:
 
 
 def _pack_chunk(chunk: Chunk) -> tuple[bytes, int]:
-    """Return the serialized response, and how many of its bytes are the chunk's."""
+    """Return the serialized response and the length of the chunk data in it."""
     return pack_retrieve_response(chunk.data, chunk.checksum), len(chunk.data)
 
 
@@ -214,5 +215,5 @@ def _refusing(error: NodeUnavailable) -> Handler:
     async def refuse(_request: object, _context: Context) -> NoReturn:
         raise error
 
-    # A unary handler can also refuse a stream.
+    # A unary handler can reject streaming calls too.
     return grpc.unary_unary_rpc_method_handler(refuse)

@@ -1,4 +1,4 @@
-"""Serve the RPCs of HistoryService with which customers read their notices, and choose how they receive them."""
+"""Serve the HistoryService RPCs that let customers read notifications and choose how to receive them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Keep amounts in other currencies from the shells before 0.5.0, which print "XAF" behind every amount.
+"""Withhold amounts in other currencies from shells older than 0.5.0, which print "XAF" after every amount.
 
-A shell names itself in the metadata of each call, and a newer one sets `shows_currency` in its requests. Other programs
-get every amount, and read its currency from the reply.
+A shell identifies itself in the metadata of each call, and newer shells set `shows_currency` in their requests. Other
+clients receive all amounts and read the currency from the response.
 """
 
 from __future__ import annotations
@@ -27,17 +27,19 @@ def is_older(request: Request) -> bool:
 
 
 def check_amounts(request: Request, currencies: Iterable[str]) -> None:
-    """Refuse an older shell a reply with amounts in these currencies. Raises: CurrencyUnsupported."""
+    """Reject an old shell if any of these currencies isn't the default. Raises: CurrencyUnsupported."""
     others = sorted(set(currencies) - {DEFAULT_CURRENCY})
     if others and is_older(request):
         raise CurrencyUnsupported(currency=others[0])
 
 
 def check_prices(request: Request, currency: str) -> None:
-    """Refuse an older shell the prices in this currency. Raises: SessionNeeded, with the words of CurrencyUnsupported.
+    """Reject an old shell's request for prices if they aren't in the default currency.
 
-    Its command `storage` asks for the prices too, and goes on without them only after this one error. Its `pay` prints
-    the words.
+    The shell's `storage` command also requests prices, and SessionNeeded is the only error after which it carries on
+    without them. Its `pay` command prints the error message.
+
+    Raises: SessionNeeded, with the message of CurrencyUnsupported.
     """
     if currency != DEFAULT_CURRENCY and is_older(request):
         raise SessionNeeded.told(str(CurrencyUnsupported(currency=currency)))

@@ -1,4 +1,4 @@
-"""Serve FileService's RPCs for the photos from this day in earlier years."""
+"""Serve the FileService RPCs for photos taken on this day in previous years."""
 
 from __future__ import annotations
 

@@ -29,10 +29,10 @@ class PaymentService:
     async def GetStorageTiers(
         self, request: pb.GetStorageTiersRequest, caller: Caller | None
     ) -> pb.GetStorageTiersResponse:
-        """Return the tiers for sale, and for a signed-in caller also their quota, its sources and the plan to renew.
+        """Return the tiers for sale, plus a signed-in caller's quota, quota sources and plan to renew.
 
-        `waiting_bytes` is the size of files that the caller wants to add, and `needed_bytes` the further quota that
-        would hold them. `is_freeing_enough` means that switching on SetAutoFree would do instead of a purchase.
+        `waiting_bytes` is the size of the files the caller wants to add, and `needed_bytes` is the extra quota needed
+        to store them. `is_freeing_enough` means that enabling SetAutoFree would free enough space without a purchase.
         """
         settings = await self._payments.settings()
         older_shells.check_prices(request, settings.currency)
@@ -118,7 +118,7 @@ class PaymentService:
         found, token = await self._payments.history(caller, request.limit, request.page_token)
         older_shells.check_amounts(request, [payment.currency for payment in found])
         records = list(map(views.record, found))
-        # A request to buy joins an open payment instead of starting another. Its ID is listed with that payment.
+        # A purchase request joins an open payment instead of starting a new one. Its ID is listed with that payment.
         joined = await self._payments.joined_requests(caller)
         for record in records:
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))
@@ -142,7 +142,7 @@ class PaymentService:
 
     async def RedeemVoucher(self, request: pb.RedeemVoucherRequest, caller: Caller) -> pb.RedeemVoucherResponse:
         if older_shells.is_older(request):
-            # The shell prints the voucher's receipt, so it must be refused before the voucher is used up.
+            # The shell prints the voucher's receipt, so reject the request before the voucher is used up.
             preview = await self._shop.preview(caller, request.code)
             older_shells.check_amounts(request, [preview.voucher.currency])
         payment = await self._shop.redeem(caller, request.code)

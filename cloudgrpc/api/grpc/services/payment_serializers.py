@@ -1,4 +1,4 @@
-"""Convert payments to messages, and check payment IDs."""
+"""Convert payments to protobuf messages, and validate payment IDs."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ PAYMENT_ID = re.compile(r"[0-9a-f]{32}\Z")
 
 
 def payment_id(text: str) -> str:
-    """Return a valid ID. Raises: PaymentUnknown for any other text, which never reaches the database."""
+    """Validate and return a payment ID. Raises: PaymentUnknown, so invalid text never reaches the database."""
     if not PAYMENT_ID.match(text):
         raise PaymentUnknown
     return text
 
 
 def words(payment: Payment) -> str:
-    """Return the message to the buyer about a payment's state. Paid gifts and transfers have their own wording."""
+    """Return a payment's status message for the customer. Paid gifts and transfers have their own wording."""
     if payment.is_gift and payment.completed_at:
         return describe_gift(payment.state, is_used=bool(payment.redemption_id), storage_bytes=payment.storage_bytes)
     if payment.mode == TRANSFER and payment.state in transfers.DESCRIPTIONS:
@@ -56,9 +56,9 @@ def words(payment: Payment) -> str:
 
 
 def is_unclear(payment: Payment) -> bool:
-    """Return whether the buyer must not pay again yet, because money may have moved.
+    """Return whether the customer must not pay again yet, because money may already have been transferred.
 
-    That includes payments that wait for an operator.
+    This includes payments that are waiting for an admin.
     """
     return payment.is_unclear or (payment.state == State.PROCESSING and payment.attention != "")
 
@@ -68,7 +68,7 @@ def added(payment: Payment) -> int:
 
 
 def record(payment: Payment) -> pb.PaymentRecord:
-    """Return a payment as its buyer sees it."""
+    """Serialize a payment for its customer."""
     seller: dict[str, Any] = dict(zip(SELLER, payment.seller.splitlines(), strict=False))
     is_failed = payment.state == State.FAILED
     return pb.PaymentRecord(
@@ -131,10 +131,10 @@ def source(part: Source) -> pb.StorageSource:
 
 
 def plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -> pb.StoragePlan:
-    """Describe an account's time-limited storage. `renewal` is the earlier purchase whose tier is offered again.
+    """Serialize an account's time-limited storage. `renewal` is the past purchase whose tier is offered again.
 
-    `is_ending` means that it is time to remind the customer of the end. It is not while a claimed renewal waits for
-    the operator, because the customer would pay twice.
+    `is_ending` means that it's time to remind the customer that the storage is expiring. It's false while a claimed
+    renewal is waiting for the admin, because the customer would otherwise pay twice.
     """
     return pb.StoragePlan(
         storage_bytes=row.storage_bytes,
@@ -151,7 +151,7 @@ def plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -
 
 
 def full_record(payment: Payment) -> pb.PaymentRecord:
-    """Return a payment as operators see it."""
+    """Serialize a payment for admins."""
     message = record(payment)
     message.email = payment.email
     message.user_id = payment.account_id
@@ -167,7 +167,7 @@ def full_record(payment: Payment) -> pb.PaymentRecord:
 
 
 def _coded(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
-    """Return a reason as code and facts. For a row that has only the sentence `text`, `find` looks up its code."""
+    """Return a reason as a code and facts. If the row only has the message `text`, `find` looks up its code."""
     if stored:
         return pb.Coded(**json.loads(stored))
     return pb.Coded(**found.coded()) if (found := find(text)) else None

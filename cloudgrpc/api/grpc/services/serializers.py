@@ -1,4 +1,4 @@
-"""Convert files and folders to messages, and check the IDs that clients send."""
+"""Convert files and folders to protobuf messages, and validate IDs sent by clients."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ ENTRY_ID = re.compile(r"[0-9a-f]{32}\Z")
 
 
 def file_id(text: str, what: str = "File") -> str:
-    """Return a valid ID of a file or folder. Raises: Missing for any other text.
+    """Validate and return a file or folder ID. Raises: Missing if it's invalid.
 
-    Such text never reaches the database, because SQLite and PostgreSQL accept different input.
+    Invalid IDs are kept away from the database, because SQLite and PostgreSQL accept different input.
     """
     if not ENTRY_ID.match(text):
         raise Missing(what=f"{what} {text}")
@@ -32,19 +32,19 @@ def file_id(text: str, what: str = "File") -> str:
 
 
 def share_token(text: str) -> str:
-    """Return a valid ID of a share. Raises: ShareUnknown."""
+    """Validate and return a share ID. Raises: ShareUnknown."""
     if not ENTRY_ID.match(text):
         raise ShareUnknown(what=f"Share {text}")
     return text
 
 
 def folder_id(text: str) -> str:
-    """Return a valid ID of a folder, or "" for the root folder. Raises: Missing."""
+    """Validate and return a folder ID, which is "" for the root folder. Raises: Missing."""
     return file_id(text, "Folder") if text else ""
 
 
 def expected_version(request: Any) -> int | None:
-    """Return the version that the client expects to find, or None if it did not send one."""
+    """Return the version the client expects, or None if it didn't send one."""
     return request.expected_version if request.HasField("expected_version") else None
 
 
@@ -65,7 +65,7 @@ def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
         modified_ns=kept.modified_ns,
         mode=kept.mode,
         link_target=kept.link_target,
-        # This warns a client that somebody else chose the mode or the link's target, so that it applies them with care.
+        # Warns the client that someone else chose the mode or symlink target, so it should apply them with care.
         is_foreign=kept.is_foreign and (kept.mode is not None or bool(kept.link_target)),
     )
 
@@ -103,7 +103,10 @@ def media_info(media: MediaInfo) -> pb.MediaInfo:
 
 
 def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
-    """Leave out the stamp unless it is wanted: a full page of long names would not fit into a reply."""
+    """Serialize a folder.
+
+    The change token is only included on request, because a full page of long names wouldn't fit in a response with it.
+    """
     return pb.FolderEntry(
         folder_id=folder.folder_id,
         folder_name=folder.name,
@@ -123,9 +126,9 @@ def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
 
 
 def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResponse:
-    """Return a listing whose files have only ID, name, size, time and link target, which is much faster to build.
+    """Build a listing with only each file's ID, name, size, time and symlink target, which is much faster.
 
-    `is_foreign` means that somebody other than the caller chose the link's target.
+    `is_foreign` means that someone other than the caller chose the symlink target.
     """
     folders = map(folder_entry, page.folders)
     response = pb.ListFilesResponse(
@@ -145,7 +148,7 @@ def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResp
 
 
 def entry(view: File | Folder, *, with_stamp: bool = False) -> dict[str, Any]:
-    """Return the entry as an argument for a message, which has one field for files and one for folders."""
+    """Return the entry as a keyword argument for a message that has separate file and folder fields."""
     return (
         {"file": file_entry(view)} if isinstance(view, File) else {"folder": folder_entry(view, with_stamp=with_stamp)}
     )
@@ -159,7 +162,7 @@ def info(file: File, offset: int, length: int) -> pb.FileInfo:
         mime_type=file.mime_type,
         total_chunks=file.chunk_count,
         checksum=file.digest or file.claimed_digest,
-        # A claimed digest was reported by a client, and the gateway has not verified it yet.
+        # A claimed digest is one that a client reported and the gateway hasn't verified yet.
         is_checksum_claimed=bool(file.claimed_digest),
         version=file.version,
         offset=offset,
@@ -174,10 +177,10 @@ def found_entry(found: Found) -> pb.FoundEntry:
 
 
 def shared_file(share: WithMe) -> pb.SharedFileEntry:
-    """Describe a share to its recipient. The API calls a share's ID its token.
+    """Serialize a share for its recipient. The API refers to a share's ID as its token.
 
-    `share_name` is the name in the recipient's paths, which stays when the owner renames the entry. A waiting share is
-    one that the recipient has not accepted yet.
+    `share_name` is the name used in the recipient's paths, and doesn't change when the owner renames the entry. A
+    waiting share is one that the recipient hasn't accepted yet.
     """
     return pb.SharedFileEntry(
         file_id=share.entry_id,

@@ -1,4 +1,4 @@
-"""Serve SharingService: list the user's shares, end them, and open the shares of others."""
+"""Serve SharingService: list the user's shares, stop sharing, and open other people's shares."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Translate a message with many small files, and the outcome of each file."""
+"""Convert batches of small files, and each file's outcome, to and from protobuf messages."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def check(request: pb.UploadFilesRequest) -> None:
-    """Check the limits of the whole message. Raises: InvalidField; then none of its files is stored."""
+    """Check the limits for the whole batch. Raises: InvalidField, in which case no file is stored."""
     if not 1 <= len(request.files) <= rpc.BATCH_FILES:
         raise InvalidField(field="files", reason=f"must contain between 1 and {rpc.BATCH_FILES} items")
     if sum(len(file.content) for file in request.files) > rpc.BATCH_BYTES:
@@ -28,7 +28,7 @@ def check(request: pb.UploadFilesRequest) -> None:
 
 
 def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
-    """Return what is to be stored, or the error that refuses it."""
+    """Return the file to store, or the error to reject it with."""
     try:
         request = upload_stream.request_of(caller, file.metadata)
         if len(file.content) > rpc.SMALL_FILE_BYTES:

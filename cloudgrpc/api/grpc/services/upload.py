@@ -1,4 +1,4 @@
-"""Serve UploadService: uploads that can be interrupted and resumed, and those that need not be sent."""
+"""Serve UploadService: resumable uploads, and deduplication of content that doesn't need to be sent."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 FINGERPRINT_BYTES = 128
 
-# One call may ask about this many files.
+# The maximum number of files per request.
 MAX_FILES = 500
 
 CHECKSUM = re.compile(r"(blake3:[0-9a-f]{64})?\Z")
@@ -58,7 +58,7 @@ class UploadService:
         return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, caller: Caller) -> pb.FinishUploadResponse:
-        """Turn an upload whose chunks are all stored into a version of its file.
+        """Turn an upload into a new version of its file, once all its chunks are stored.
 
         If `chunk_ids_digest` matches the upload's chunks, the gateway accepts `checksum` without reading the content
         back.
@@ -100,10 +100,10 @@ class UploadService:
         return pb.CopyContentResponse(success=True, file_id=answer.file_id, version=answer.version)
 
     async def CheckBackup(self, request: pb.CheckBackupRequest, caller: Caller) -> pb.CheckBackupResponse:
-        """Return for each file of a device whether the drive has it, and with `with_durability` whether it is durable.
+        """Report whether the server has each of a device's files and, with `with_durability`, if it's durable.
 
-        `is_durable` stays empty if no file can be durable now: too few copies, no remote node, or an unsaved master
-        key.
+        `is_durable` is left empty if no file can currently be durable, because there are too few copies, there is no
+        remote node, or the master key hasn't been saved.
         """
         _check_count(request.files, "files")
         required = await self._deduplication.requirement() if request.with_durability else None
@@ -144,14 +144,14 @@ def _status(session: Session) -> pb.UploadStatus:
 
 
 def valid_upload_id(text: str) -> str:
-    """Return a valid ID of an upload. Raises: UploadUnknown."""
+    """Validate and return an upload ID. Raises: UploadUnknown."""
     if not serializers.ENTRY_ID.match(text):
         raise UploadUnknown(upload_id=text)
     return text
 
 
 def valid_fingerprint(text: str) -> str:
-    """Return what a client calls a file, to recognize its upload later. Raises: InvalidField."""
+    """Validate the fingerprint a client gives a file to find its upload again. Raises: InvalidField."""
     if len(text.encode()) > FINGERPRINT_BYTES or not text.isprintable():
         raise InvalidField(field="fingerprint", reason=f"must be printable text of at most {FINGERPRINT_BYTES} bytes")
     return text

@@ -1,6 +1,6 @@
-"""Read the streams that upload a file: first a message that describes it, then messages with its bytes.
+"""Read upload streams, which consist of a message describing the file followed by messages with its data.
 
-The messages are still serialized: see network/wire.py. Both kinds have the file's bytes in field 2.
+The messages arrive still serialized (see network/wire.py). Both request types carry the file data in field 2.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ Request = pb.UploadFileRequest | pb.PutChunksRequest
 
 REQUEST_ID_BYTES = 128
 MIME_BYTES = 255
-# How long to wait until gRPC cancels a broken stream: 4 ms were enough on a busy machine. This rarely delays an upload,
-# because its last chunk usually takes longer to reach the nodes.
+# How long to wait for gRPC to cancel a broken stream. 4 ms was enough on a busy machine. This rarely delays an upload,
+# because the last chunk usually takes longer than this to reach the nodes.
 BREAK_S = 0.01
 
 
 class MessageStream:
-    """The messages of a stream, of type `kind`. Only the first one has the field `head`.
+    """A stream of messages of type `kind`. Only the first message has the field named by `head`.
 
-    They are read one by one, because gRPC's iterator keeps each message in memory until the next one arrives.
+    Messages are read one at a time, because gRPC's iterator keeps each message in memory until the next one arrives.
     """
 
     def __init__(self, context: Context, silence_s: float, kind: type[Request], head: str) -> None:
@@ -57,13 +57,13 @@ class MessageStream:
         return getattr(first, self._head)
 
     async def data(self) -> memoryview:
-        """Return the next bytes of the file, or no bytes at the end of the stream. Empty messages are skipped.
+        """Return the next piece of the file, or an empty one at the end of the stream. Skips empty messages.
 
         Raises: InvalidField.
         """
         while (packed := await self._read()) is not None:
             data, rest = split_data(packed)
-            # The message has other fields besides the bytes, so protobuf must parse it.
+            # The message has fields other than the data, so it needs a full protobuf parse.
             if rest:
                 message = self._parse(packed)
                 if message.WhichOneof("data") == self._head:
@@ -71,7 +71,7 @@ class MessageStream:
                 data = memoryview(message.chunk_data)
             if data:
                 return data
-        # gRPC ends a broken stream like a complete one, and cancels this task a moment later.
+        # gRPC ends a broken stream just like a complete one, and only cancels this task shortly afterwards.
         await asyncio.sleep(BREAK_S)
         return memoryview(b"")
 
@@ -88,7 +88,7 @@ class MessageStream:
 
 
 def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
-    """Return what a caller wants to upload. Raises: InvalidField."""
+    """Validate a file's metadata and build an `UploadRequest` from it. Raises: InvalidField."""
     paths.check_name(metadata.filename, "filename")
     if metadata.file_size < 0:
         raise InvalidField(field="file_size", reason="must not be negative")

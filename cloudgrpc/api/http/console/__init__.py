@@ -1,1 +1,1 @@
-"""The operators' console: AdminService for browsers, below /admin."""
+"""The admin console: AdminService for browsers, served under /admin."""

@@ -1,6 +1,6 @@
-"""Serve the console's page, its sign-in, and every RPC of AdminService as POST /admin/api/METHOD.
+"""Serve the admin console's page and sign-in, and expose each AdminService RPC as POST /admin/api/METHOD.
 
-The key from the cookie is checked at each call, so roles and revocation work as with gRPC.
+The key in the cookie is checked on every call, so roles and revocation work as they do over gRPC.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ PAGES = (PATH, PATH + "/{address:path}")
 
 
 class AnswerStream(Response):
-    """A response that also stands in for the RPC's gRPC context.
+    """A streaming response that also acts as the RPC's gRPC context.
 
-    As with gRPC, the headers wait for the first answer. So an early error is an ordinary error response, and a later
-    one cuts the connection.
+    As in gRPC, the headers aren't sent until the first message. An early error therefore produces a normal error
+    response, while a later one drops the connection.
     """
 
     def __init__(self, answers: Callable[..., AsyncGenerator[Any, None]], request: Message) -> None:
@@ -78,7 +78,7 @@ def _line(answer: Message) -> bytes:
 
 
 def closed_routes() -> list[Route]:
-    """Return the routes of a gateway whose console is turned off."""
+    """Return the routes to use when the admin console is disabled."""
 
     async def refuse(_request: Request) -> Response:
         return PlainTextResponse("The admin console is disabled by the [web] admin setting.\n", 404)
@@ -87,7 +87,10 @@ def closed_routes() -> list[Route]:
 
 
 class ConsoleApp:
-    """An ASGI app for the console's calls. `node_options`: what a node on this machine needs on its command line."""
+    """An ASGI app for the admin console's API.
+
+    `node_options` is the command-line options needed by a node on this machine.
+    """
 
     def __init__(
         self, calls: HttpCalls, cookie: AdminCookie, admins: AdminKeys, rpcs: Iterable[GuardedRpc], node_options: str
@@ -118,10 +121,11 @@ class ConsoleApp:
         if name not in self._endpoints:
             await error_response(NotOffered(method=name[:100]))(scope, receive, send)
             return
-        # SignIn checks the key in its body, which may be a guess.
+        # SignIn ignores the session and checks the key in the request body, which may be a guess.
         session = None if name == "SignIn" else self._cookie.session_in(request)
         request.state.session = session
-        # With this, the check of the admin key also checks that the session was not signed out, and counts no guess.
+        # This makes the admin key check also verify that the session hasn't been signed out, and stops it from counting
+        # a guess.
         before = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
             await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._report)
@@ -135,13 +139,13 @@ class ConsoleApp:
         return response
 
     def _key_in(self, request: Request) -> str:
-        """Raises: AdminKeyWrong, without counting a try."""
+        """Return the session's admin key. Raises: AdminKeyWrong, without counting a failed attempt."""
         if session := request.state.session:
             return str(session.key)
         raise AdminKeyWrong
 
     async def _sign_in(self, request: Request) -> Response:
-        # This type of request serves here, because its only field is the admin key.
+        # SystemStatusRequest is reused here because its only field is the admin key.
         message = await json_calls.message_in(request, pb.SystemStatusRequest)
         response = await self._operator(message.admin_key)
         self._cookie.set(response, message.admin_key)
@@ -163,7 +167,7 @@ class ConsoleApp:
         return JSONResponse({"name": operator.name, "role": operator.role, "nodeOptions": self._node_options})
 
     async def _call(self, rpc: GuardedRpc, request: Request) -> Response:
-        """Run an RPC of AdminService with the JSON in the body and the admin key from the cookie."""
+        """Run an AdminService RPC with the JSON request body and the admin key from the cookie."""
         key = self._key_in(request)
         method = rpc.method
         message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
@@ -180,7 +184,7 @@ class ConsoleApp:
 
 
 async def _restoring(body: RequestBody) -> AsyncIterator[pb.RestoreMetadataRequest]:
-    """Yield a body as messages. The backup's own checksum shows whether it is complete. Raises: PeerSilent."""
+    """Yield a request body as messages. The backup's own checksum detects truncation. Raises: PeerSilent."""
     try:
         while data := await asyncio.wait_for(body.read(), json_calls.PATIENCE_S):
             yield pb.RestoreMetadataRequest(data=bytes(data))

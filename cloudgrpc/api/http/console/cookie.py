@@ -1,4 +1,4 @@
-"""Keep an operator's admin key in a cookie, sealed so that it opens only the console, and only for a working day."""
+"""Store the admin key in an encrypted cookie that only works in the admin console and lasts one working day."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ class ConsoleSession:
 
 
 class AdminCookie:
-    """The cookie of one cluster. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
+    """The admin session cookie for one cluster.
+
+    `secure` says whether browsers connect over HTTPS, and `port` is the [web] port.
+    """
 
     def __init__(self, digest_key: str, *, secure: bool, port: int) -> None:
         self._seal = Fernet(base64.urlsafe_b64encode(hmac.digest(digest_key.encode(), b"admin session", "sha256")))
@@ -51,7 +54,7 @@ class AdminCookie:
         return ConsoleSession(*text.split(" ", 1))
 
     def set(self, response: Response, key: str) -> None:
-        """Begin a session."""
+        """Start a session."""
         self._set(response, self._seal.encrypt(f"{secrets.token_hex(16)} {key}".encode()).decode(), None)
 
     def clear(self, response: Response) -> None:

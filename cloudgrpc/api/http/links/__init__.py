@@ -1,1 +1,1 @@
-"""Serve public links below /s/ to people without an account."""
+"""Serve public links under /s/ to people without an account."""

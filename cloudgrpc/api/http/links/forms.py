@@ -1,4 +1,4 @@
-"""Receive the files that visitors send: one as the body of a PUT, or several in a form, which needs no script."""
+"""Receive files from visitors: one as a PUT body, or several in a form that works without JavaScript."""
 
 from __future__ import annotations
 
@@ -24,28 +24,28 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.links.visits import Visit, Visits
 
-    # An event is the head of a part, some of its bytes, or None for its end.
+    # A part's headers, some of its data, or None at the end of the part.
     Event: TypeAlias = MultipartSegment | bytes | bytearray | None
 
 MAX_PARTS = 1000
 FIELD_BYTES = 1 << 10
 
-# All links of one account may spool this many bytes together.
+# The maximum number of bytes spooled at a time across all of an account's links.
 SPOOLED_BYTES = 1 << 30
 
 
 class Receiver:
-    """`folder`: where the files of forms wait until they are complete."""
+    """Receives visitors' uploads. `folder` is where files from forms are spooled until they are complete."""
 
     def __init__(self, visits: Visits, folder: Path, silence_s: float) -> None:
         self._visits = visits
         self._folder = folder
         self._silence_s = silence_s
-        # The keys are account IDs.
+        # Keyed by account ID.
         self._spooled_bytes: Counter[str] = Counter()
 
     async def body(self, request: Request, visit: Visit) -> None:
-        """Store the body of a PUT as one file. The query gives its name, and in `from` the sender's name."""
+        """Store a PUT body as one file. The query string gives the filename, and the sender's name in `from`."""
         size = length_of(request)
         query = request.query_params
         if size is None:
@@ -55,7 +55,7 @@ class Receiver:
         await self._visits.drop(visit, file, RequestBody(request).read, stated_checksums(request))
 
     async def form(self, request: Request, visit: Visit) -> AsyncIterator[str]:
-        """Store the files of a form, and yield the name of each once it is safe."""
+        """Store the files in a form, and yield each filename once the file is safely stored."""
         await self._visits.check_may_upload(visit)
         sender = ""
         async with contextlib.aclosing(self._events(request)) as events:
@@ -71,9 +71,12 @@ class Receiver:
                         sender = text
 
     async def _store(self, visit: Visit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
-        """Store one file of a form. It is spooled to disk first, because an upload needs the size and a form omits it.
+        """Store one file from a form.
 
-        Raises: LinkFull if the file exceeds what the link may still take, or the owner's links spool too much together.
+        The file is spooled to disk first, because an upload needs the size up front and a form doesn't provide it.
+
+        Raises: LinkFull if the file exceeds the link's remaining upload allowance, or if the owner's links have spooled
+        too much in total.
         """
         owner = visit.link.guest.account_id
         held_bytes = 0
@@ -90,7 +93,7 @@ class Receiver:
             self._spooled_bytes -= Counter({owner: held_bytes})
 
     async def _events(self, request: Request) -> AsyncGenerator[Event]:
-        """Yield what the parser finds. Raises: PeerSilent, InvalidField, also for a form that was cut off."""
+        """Yield the multipart parser's events. Raises: PeerSilent, InvalidField (including for a truncated form)."""
         boundary = parse_options_header(request.headers.get("content-type", ""))[1].get("boundary", "")
         body = RequestBody(request)
         try:

@@ -1,4 +1,4 @@
-"""Write the pages of a link from the templates in cloudgrpc/web/templates. They work without script."""
+"""Render a link's pages from the templates in cloudgrpc/web/templates. They work without JavaScript."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 ROWS = 200
 TEXT_BYTES = 64 << 10
-# The icon for the first of these that is part of a MIME type.
+# Icons by MIME type substring. The first match wins.
 ICONS = {
     "image/": "picture",
     "video/": "video",
@@ -52,7 +52,10 @@ ICONS = {
 
 
 class LinkPages:
-    """`abuse_email`: what the report form offers, "" for none. `origin`: the address of the drive's page."""
+    """Renders a link's pages.
+
+    `abuse_email` is the email address shown on the report form, or "" for none. `origin` is the URL of the web app.
+    """
 
     def __init__(self, files: Files, visits: Visits, contents: LinkContents, abuse_email: str, origin: str) -> None:
         self._files = files
@@ -63,7 +66,7 @@ class LinkPages:
         self._static = StaticFiles()
 
     async def show(self, request: Request, visit: Visit, sent: int) -> Response:
-        """Return the page of a file, a folder or a drop box. `sent`: how many files the visitor has just sent."""
+        """Render the page for a file, folder or drop box. `sent` is the number of files just uploaded."""
         link = visit.link
         entry = visit.entry
         download = f"?download=1&visitor={visit.browser}" if link.terms.max_downloads else "?download=1"
@@ -72,17 +75,16 @@ class LinkPages:
         if not link.terms.may_read:
             return self._render(request, "drop", **facts)
         facts["above"] = await self._visits.above(visit)
-        # A messenger keeps its card, and shows it to everybody in the chat.
+        # Messaging apps keep their link preview and show it to everyone in the chat.
         facts["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
             return self._render(request, "folder", **await self._of_folder(request, visit, entry), **facts)
         return self._render(request, "file", **await self._of_file(visit, entry), **facts)
 
     async def _of_folder(self, request: Request, visit: Visit, folder: Folder) -> dict[str, Any]:
-        """Return the template's values for one page of a folder or album: subfolders, picture tiles and other files.
+        """Return the template context for one page of a folder or album: subfolders, image tiles and other files.
 
-        Withheld files are left out. `more` is the token of the next page, and `is_whole` means that there
-        is only this page.
+        Withheld files are left out. `more` is the next page token, and `is_whole` means that this is the only page.
         """
         after = request.query_params.get("after", "")
         if visit.is_album:
@@ -105,16 +107,16 @@ class LinkPages:
         return {**found, "cover": cover, "more": more, "is_whole": not (after or more)}
 
     async def _of_file(self, visit: Visit, file: File) -> dict[str, Any]:
-        """Return the template's values for the page of one file.
+        """Return the template context for a file's page.
 
-        `is_given` is false if the link hides positions and this file's cannot be removed. `is_tile` means that visitors
-        see a picture of it. `copy` is the state of a video's small copy, and asking for it here also requests that
-        copy.
+        `is_given` is false if the link hides location data and it can't be removed from this file. `is_tile` means that
+        visitors see an image of the file. `copy` is the state of a video's small copy; looking it up here also requests
+        the copy.
         """
-        # A preview would use up a download, also that of a messenger which only looks at the link.
+        # A preview would use up a download, even if it's only a messaging app inspecting the link.
         view = "" if visit.link.terms.max_downloads else _view(file)
         is_tile = has_tile(visit, file)
-        # A JPEG can nearly always be cleaned, and a gallery should not read each one to find out.
+        # Location data can nearly always be stripped from a JPEG, and a gallery shouldn't read each one to find out.
         is_given = (is_tile and file.mime_type == "image/jpeg") or await self._contents.is_given(visit, file)
         is_whole = file.size_bytes <= TEXT_BYTES
         start = await self._contents.beginning(visit, file, TEXT_BYTES) if is_given and view == "text" else b""
@@ -132,7 +134,7 @@ class LinkPages:
         }
 
     def report(self, request: Request) -> Response:
-        """Return the form for a report, or the thanks for one."""
+        """Render the report form, or the confirmation once it has been submitted."""
         link_id = getattr(request.state, "link_id", "")
         mailto = (
             self._abuse_email and link_id and f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
@@ -140,7 +142,7 @@ class LinkPages:
         return self._render(request, "report", mailto=mailto, is_sent=request.method == "POST")
 
     def failure(self, request: Request, error: CloudError) -> Response:
-        """Return an error as a page, or as JSON for a PUT and for tus."""
+        """Return an error as a page, or as JSON for PUT and tus requests."""
         words = of_error(error, locale_of(request))
         usual = error_response(error)
         if request.method == "PUT" or "tus-resumable" in request.headers:
@@ -169,13 +171,13 @@ class LinkPages:
             has_report=hasattr(request.state, "link_id") and template != "report",
             **facts,
         )
-        # These pages contain the link's token. Compressing them is still safe from BREACH, because a request can add no
-        # text to them by which to guess it.
+        # These pages contain the link's token. Compressing them is still safe from BREACH, because a request can't
+        # inject text into them to guess the token.
         return Compressed(HTMLResponse(text)) if template in {"folder", "file"} else HTMLResponse(text)
 
     @functools.cached_property
     def _templates(self) -> Environment:
-        # Importing Jinja takes time, and many gateways never need it.
+        # Imported lazily, because Jinja is slow to import and many gateways never need it.
         from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
         loader = FileSystemLoader(STATIC.with_name("templates"))
@@ -188,7 +190,7 @@ class LinkPages:
 
 
 def address_of(request: Request, names: Sequence[str] = ()) -> str:
-    """Return the address of the link, or of an entry below it."""
+    """Return the URL of the link, or of an entry inside it."""
     return PATH + "/".join(quote(name, safe="") for name in [request.path_params["token"], *names])
 
 

@@ -1,10 +1,10 @@
-"""Receive a visitor's large file in pieces by tus, as the page sends its own. Some tunnels refuse a large request.
+"""Receive visitors' large files in pieces over tus, as in the web app, because some tunnels reject large requests.
 
-POST ?from=SENDER                 begin, or find this browser's unfinished upload of the same file again
-HEAD, PATCH, DELETE ?upload=ID    as in `tus`
+    POST ?from=SENDER                 start an upload, or find this browser's unfinished upload of the same file
+    HEAD, PATCH, DELETE ?upload=ID    as in `tus`
 
-An account may have only a limited number of open uploads, and of tails. So that visitors cannot use these up, they may
-send only large files this way, and only in whole chunks.
+An account can only have a limited number of open uploads and tails (incomplete chunks). To stop visitors from using
+these up, they can only send large files this way, and only in whole chunks.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class PieceReceiver:
         self._steps = tus.TusUploads(uploads).steps()
 
     def rpc_of(self, request: Request) -> str:
-        """Return the RPC that does the same as a request of tus, or "" for any other request."""
+        """Return the RPC equivalent to a tus request, or "" for any other request."""
         is_tus = "tus-resumable" in request.headers or request.method in {"PATCH", "DELETE"}
         if is_tus and request.method == "POST":
             return tus.BEGIN_RPC
@@ -46,7 +46,7 @@ class PieceReceiver:
         return ""
 
     async def answer(self, request: Request, visit: Visit) -> Response:
-        """Answer a request of tus. Raises: LinkEnded, LinkFull, InvalidField, and as `TusUploads`."""
+        """Handle a tus request. Raises: LinkEnded, LinkFull, InvalidField, and the same as `TusUploads`."""
         try:
             if request.method == "POST":
                 return await self._begin(request, visit)
@@ -66,7 +66,7 @@ class PieceReceiver:
         sender = request.query_params.get("from", "")
         file = DroppedFile(sender, name, size_bytes, type_by_name(name), request_id=about.get("fingerprint", ""))
         upload = await self._visits.upload_request(visit, file, stated=None)
-        # The ID is signed for this visitor. As a fingerprint, it finds only an unfinished upload again.
+        # The ID is signed for this visitor. Used as a fingerprint, it only matches an unfinished upload.
         fingerprint = upload.request_id
         session = await self._uploads.sessions.begin(replace(upload, request_id=""), fingerprint, is_resumed=True)
         progress = await self._uploads.find(upload.person, session.upload_id)
@@ -84,7 +84,7 @@ class PieceReceiver:
                 await self._check_whole_chunks(request, guest, upload_id)
             return await step(request, guest, upload_id)
         except UploadEnded as error:
-            # After the status of this error, the browser begins the upload again.
+            # This error's status makes the browser restart the upload.
             raise UploadUnknown(upload_id=upload_id) from error
 
     async def _check_whole_chunks(self, request: Request, guest: Guest, upload_id: str) -> None:

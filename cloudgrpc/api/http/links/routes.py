@@ -1,17 +1,17 @@
-"""Answer every request below /s/TOKEN. A path after the token names a file or folder below the link.
+"""Handle all requests under /s/TOKEN. A path after the token refers to a file or folder inside the link.
 
-GET                 the page
-GET ?download=1     the file, or the folder as zip
-GET ?view=1         the file, to be shown within the page
-GET ?thumbnail=1    a small square picture of the file; ?preview=1 for one that fills a screen; &v= names its version
-GET ?copy=1         a video's small copy, or a HEIC photo as JPEG; see `conversions`
-GET, POST ?report=1 the form by which anybody reports the link
-POST                the password, or a form with files
-PUT ?name=NAME      one file
-requests of tus     one large file; see `pieces`
+    GET                 the page
+    GET ?download=1     the file, or the folder as a zip
+    GET ?view=1         the file, for display within the page
+    GET ?thumbnail=1    a small square image of the file; ?preview=1 for a full-screen one; &v= gives the version
+    GET ?copy=1         a video's small copy, or a HEIC photo as JPEG; see `conversions`
+    GET, POST ?report=1 the form that lets anyone report the link
+    POST                the password, or a form with files
+    PUT ?name=NAME      one file
+    tus requests        one large file; see `pieces`
 
-The session cookie plays no part here. A link has cookies of its own, which browsers send to no other address.
-The page's buttons repeat the visitor's cookie as ?visitor=, because a download manager may get only the address.
+The session cookie isn't used here. Each link has its own cookies, which browsers don't send to any other URL. The
+page's buttons also pass the visitor's cookie as ?visitor=, because a download manager may only receive the URL.
 """
 
 from __future__ import annotations
@@ -54,17 +54,17 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.links.visits import OpenLink
 
-# These are the names of cookies.
+# Cookie names.
 BROWSER = "visitor"
 PROOF = "unlocked"
 FORM_BYTES = 8 << 10
 
-# A password or a report must arrive within this time.
+# The timeout for receiving a password or report form.
 PATIENCE_S = 30.0
 
 
 class LinkRoutes:
-    """An ASGI app for all addresses of links."""
+    """An ASGI app for all link URLs."""
 
     def __init__(
         self,
@@ -93,7 +93,7 @@ class LinkRoutes:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
-        # The site is read first, because the page of a failure needs it, too.
+        # Read the site settings first, because the error page needs them too.
         request.state.site = await self._site.for_pages()
         method, endpoint = self._choose(request)
         request.state.payer = None
@@ -106,7 +106,7 @@ class LinkRoutes:
         await self._calls.run(request, method, endpoint, counted, lambda error: self._pages.failure(request, error))
 
     def _choose(self, request: Request) -> tuple[str, Endpoint]:
-        """Return the RPC that does the same for people with an account, and the function that answers."""
+        """Return the equivalent RPC for signed-in users, and the endpoint that handles the request."""
         if rpc := self._pieces.rpc_of(request):
             return rpc, self._piece
         if request.method == "PUT":
@@ -123,7 +123,7 @@ class LinkRoutes:
         return "SharingService/OpenShare", self._page
 
     async def _page(self, request: Request) -> Response:
-        """Return the page of a link, and count a visit if the browser has no visitor cookie of this link yet."""
+        """Return a link's page, and count a visit if the browser doesn't have this link's visitor cookie yet."""
         visit = await self._enter(request)
         await self._visits.check_not_used_up(visit)
         browser = visit.browser or self._visits.new_browser(visit.link)
@@ -139,8 +139,8 @@ class LinkRoutes:
     async def _content(self, request: Request) -> Response:
         """Return a file or a folder's archive, and count the download against the link's limit.
 
-        `has_tag` means that the request names the file's entity tag, as one that resumes a download does. Such a
-        download may continue even if the link's downloads are used up.
+        `has_tag` means that the request includes the file's ETag, as it does when resuming a download. A resumed
+        download may continue even if the link has reached its download limit.
         """
         visit = await self._enter(request)
         entry = visit.entry
@@ -148,7 +148,7 @@ class LinkRoutes:
             raise Missing(what="The file")
         tags = {request.headers.get(name) for name in ("if-range", "if-match")}
         has_tag = not isinstance(entry, Folder) and not tags.isdisjoint(etags_of(visit, entry))
-        # This check comes before anything about the file is revealed.
+        # Check this before revealing anything about the file.
         await self._visits.check_may_download(visit, has_tag=has_tag)
         response = await self._contents.download(request, visit)
         if request.method == "GET" and response.status_code in {200, 206}:
@@ -158,7 +158,7 @@ class LinkRoutes:
             if isinstance(response, StreamedResponse):
                 response.check = check
         elif visit.link.terms.max_downloads:
-            # With the entity tag, a visitor could resume the download of another, and so pass the limit.
+            # With the ETag, a visitor could resume someone else's download and bypass the limit.
             del response.headers["ETag"]
         return response
 
@@ -185,7 +185,7 @@ class LinkRoutes:
             note = await _field(request, "note")
             await self._visits.report(request.path_params["token"], path, f"{note} (/{path})" if path else note)
         else:
-            # An invitation has no other page here, but may still be reported.
+            # An invitation has no other page here, but can still be reported.
             with suppress(LinkEnded):
                 await self._find(request)
         return self._pages.report(request)
@@ -199,7 +199,7 @@ class LinkRoutes:
 
     async def _post(self, request: Request) -> Response:
         visit = await self._enter(request)
-        # The page of a failure lists the files that have arrived, so that they are not sent again.
+        # The error page lists the files that did arrive, so that the visitor doesn't send them again.
         request.state.arrived = []
         async for name in self._receiver.form(request, visit):
             request.state.arrived.append(name)
@@ -213,10 +213,10 @@ class LinkRoutes:
         return link
 
     async def _enter(self, request: Request) -> Visit:
-        """Find the link and the entry that a request names, and check the link's password and traffic limit.
+        """Look up the requested link and entry, and check the link's password and traffic limit.
 
-        The password is proved by a cookie, or sent with Basic authentication. Setting `request.state.payer` makes the
-        bytes of the response count against the traffic limit.
+        The visitor either has a cookie proving that they know the password, or sends it with Basic authentication.
+        Setting `request.state.payer` makes the response's bytes count against the traffic limit.
         """
         link = await self._find(request)
         path = request.path_params.get("path", "")
@@ -242,14 +242,16 @@ async def _field(request: Request, name: str) -> str:
 
 
 def _portion(response: Response) -> Portion:
-    """Return what a response sends of a file. The request cannot tell, because its Range may have been ignored."""
+    """Return the part of a file that a response sends.
+    This can't be determined from the request, because its Range header may have been ignored.
+    """
     length = response.headers["content-length"]
     span, _, size_bytes = response.headers.get("content-range", f"bytes 0-/{length}").partition("/")
     return Portion(int(span.removeprefix("bytes ").partition("-")[0]), int(length), int(size_bytes))
 
 
 def _basic_password(request: Request) -> str:
-    """Return the password that a program such as curl sends, or ""."""
+    """Return the Basic authentication password sent by a client such as curl, or ""."""
     scheme, _, packed = request.headers.get("authorization", "").partition(" ")
     try:
         return base64.b64decode(packed).decode().partition(":")[2] if scheme.lower() == "basic" else ""

@@ -1,4 +1,4 @@
-"""Tell the visitor of a link what has gone wrong."""
+"""Error messages for link visitors."""
 
 import math
 
@@ -19,7 +19,7 @@ POSITION = Message("This file can't be downloaded because its location data can'
 PAUSED = Message("This link has reached its daily traffic limit. Try again in {hours} h.")
 TAKEN_DOWN = Message("This file was taken down by the site's admin.")
 LOCKED = Message("This link is password protected")
-# Visitors get only these sentences, because the message of an error may name the owner's files or quota.
+# Visitors only see these messages, because an error's own message may mention the owner's files or quota.
 ERRORS: dict[type[errors.CloudError], str] = {
     errors.LinkEnded: ENDED,
     errors.LinkUsedUp: USED_UP,

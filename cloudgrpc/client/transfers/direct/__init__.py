@@ -1,1 +1,1 @@
-"""Move the chunks of large files straight between this computer and the nodes."""
+"""Transfer the chunks of large files directly between this computer and the nodes."""

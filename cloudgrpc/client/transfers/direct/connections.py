@@ -1,4 +1,4 @@
-"""Fetch and send chunks over connections to nodes, and keep these for the next chunks."""
+"""Fetch and send chunks over a pool of reusable node connections."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# Tickets that are older than this are replaced before they are used.
+# Tickets older than this are replaced before use.
 FRESH_S = TICKET_MS / 2000
 
-# These timeouts are short, because only clients on quick lines download directly.
+# These timeouts are short because only clients on fast connections download directly.
 FETCH_S = 15.0
 FETCH_SILENCE_S = 3.0
 SEND_S = REQUEST_MS / 1000
 SEND_SILENCE_S = 5.0
 
-# An idle connection is reused for this long. A node closes it a second later.
+# How long an idle connection can be reused. The node closes it one second later.
 IDLE_S = 4.0
 
 
 class Reach(Protocol):
-    """Connects to nodes, and remembers those that have failed."""
+    """Connects to nodes and tracks which ones have failed."""
 
     def is_usable(self, node: pb.DirectNode) -> bool: ...
 
@@ -41,15 +41,15 @@ class Reach(Protocol):
 
 
 class Refused(OSError):
-    """A node has answered with an error."""
+    """A node responded with an error."""
 
 
 class CopyAbsent(Refused):
-    """A node cannot read its copy."""
+    """A node can't read its copy of a chunk."""
 
 
 class NodeConnections:
-    """Safe to use from several threads. Requests raise OSError, or Stopped after `cancel`."""
+    """A thread-safe pool of node connections. Requests raise OSError, or Stopped after `cancel`."""
 
     def __init__(self, reach: Reach) -> None:
         self._reach = reach
@@ -80,11 +80,12 @@ class NodeConnections:
         on_sent: Callable[[int], None] = lambda _: None,
         within_s: float = SEND_S,
     ) -> dict[str, str]:
-        """Store an encrypted chunk on the ticket's node, and return the receipts by node ID.
+        """Store an encrypted chunk on the ticket's node and return the acknowledgements, keyed by node ID.
 
-        The ticket is the gateway's permission for this write, and `ticket.onward` lets the node pass the chunk on to
-        other nodes, whose receipts come back too. The receipts prove to the gateway that the copies exist. `on_sent`
-        gets the number of bytes sent so far. `within_s` limits the whole request.
+        The ticket is the gateway's authorisation for this write. `ticket.onward` lets the node forward the chunk to
+        other nodes, whose acknowledgements are also returned. The acknowledgements prove to the gateway that the copies
+        exist. `on_sent` is called with the number of bytes sent so far. `within_s` is the timeout for the whole
+        request.
         """
         ends_at = time.monotonic() + within_s
 
@@ -93,7 +94,7 @@ class NodeConnections:
             sent_bytes = 0
 
             def allow_pause(seconds: float) -> None:
-                """Allow silence for `seconds` plus the time spent, because a slow line drains its buffers late."""
+                """Set the idle timeout to `seconds` plus the elapsed time, as slow connections drain buffers late."""
                 moment = time.monotonic()
                 connection.allow(ends_at - moment, seconds + moment - began)
 
@@ -118,7 +119,7 @@ class NodeConnections:
             raise Stopped
 
     def cancel(self) -> None:
-        """End all requests and close all connections."""
+        """Abort all requests and close all connections."""
         with self._lock:
             self._is_cancelled = True
             for connection in self._busy:
@@ -127,10 +128,10 @@ class NodeConnections:
                 self._idle.popitem()[0].close()
 
     def _run(self, node: pb.DirectNode, request: Callable[[ChunkConnection], T]) -> T:
-        """Run a request over an idle connection to the node or a new one, and return its result.
+        """Run a request on an idle or new connection to the node and return its result.
 
-        If a reused connection turns out to be closed, the request is repeated over another. Any other network failure
-        leaves the node out for a while. A refusal does not, because the node has answered.
+        If a reused connection turns out to be closed, the request is retried on another. After any other network
+        failure, the node is skipped for a while. A node that rejects the request isn't skipped, because it did respond.
         """
         while self._reach.is_usable(node):
             reused = self._take_idle(node.node_id)
@@ -140,14 +141,15 @@ class NodeConnections:
                 raise
             except OSError as error:
                 self.check_running()
-                # Any other failure of a reused connection only means that the node has closed it while it was idle.
+                # Except for a timeout, a failure on a reused connection just means the node closed it while it was
+                # idle.
                 if reused is None or isinstance(error, TimeoutError):
                     self._reach.leave_out(node)
                     raise
         raise ConnectionError("the node is being skipped")
 
     def _take_idle(self, node_id: str) -> ChunkConnection | None:
-        """Take an idle connection to the node out of the pool, or return None. Close expired ones on the way."""
+        """Take an idle connection to the node from the pool, or return None. Close any expired ones found."""
         with self._lock:
             self.check_running()
             for connection, (its_node_id, since) in list(self._idle.items()):
@@ -160,7 +162,7 @@ class NodeConnections:
         return None
 
     def _use(self, connection: ChunkConnection, node_id: str, request: Callable[[ChunkConnection], T]) -> T:
-        """Run a request on a connection that `cancel` can interrupt. Keep the connection only after a success."""
+        """Run a request so that `cancel` can interrupt it. Return the connection to the pool only on success."""
         is_reusable = False
         try:
             with self._lock:

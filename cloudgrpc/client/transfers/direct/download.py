@@ -1,4 +1,7 @@
-"""Fetch a part of a file from the nodes. A chunk that no holder delivers intact comes through the gateway."""
+"""Download part of a file directly from the nodes.
+
+If no node delivers a chunk intact, that chunk is downloaded through the gateway.
+"""
 
 from __future__ import annotations
 
@@ -23,15 +26,18 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.retries import Calls
 
-# This number includes the chunk that is being written.
+# Includes the chunk that is currently being written.
 CHUNKS_AT_ONCE = 3
 
-# A node with this many bad copies of one file is left out.
+# The number of bad copies of one file after which a node is no longer used.
 MAX_DOUBTS = 3
 
 
 class DirectDownload:
-    """Download the version that `info` describes. `relayed(offset, length)` yields bytes through the gateway."""
+    """A direct download of the file version that `info` describes.
+
+    `relayed(offset, length)` is the fallback, which yields bytes through the gateway.
+    """
 
     def __init__(
         self, session: Session, file_id: str, info: pb.FileInfo, relayed: Callable[[int, int], Generator[memoryview]]
@@ -45,9 +51,12 @@ class DirectDownload:
         self._doubts = Counter[str]()
 
     def pieces(self, calls: Calls, at: int, end: int, piece_bytes: int) -> Generator[memoryview, None, int]:
-        """Yield verified bytes from `at` on, each piece valid until the next. Return the offset that was reached.
+        """Yield verified bytes starting at offset `at`, and return the offset reached.
 
-        That is less than `end` if the rest must pass the gateway. Raises: what the gateway reports; Stopped.
+        Each piece is only valid until the next one is requested. If the returned offset is less than `end`, the rest
+        must be downloaded through the gateway.
+
+        Raises: any error from the gateway; Stopped.
         """
         threads = ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="fetch")
         try:
@@ -63,10 +72,10 @@ class DirectDownload:
         return at
 
     def _chunks(self, threads: ThreadPoolExecutor, start: int, end: int) -> Iterator[memoryview]:
-        """Yield the decrypted chunks that cover the bytes from `start` to `end` in order, fetching several at once.
+        """Yield the decrypted chunks covering bytes `start` to `end` in order, fetching them concurrently.
 
-        The buffers are reused, so a chunk is valid only until the next one is requested. Each buffer holds a chunk
-        twice: encrypted and decrypted.
+        The buffers are reused, so a chunk is only valid until the next one is requested. Each buffer has space for both
+        the encrypted and the decrypted chunk.
         """
         buffers = cycle(memoryview(LargeBuffer(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(CHUNKS_AT_ONCE))
         running = deque[Future[memoryview]]()
@@ -78,11 +87,11 @@ class DirectDownload:
             yield result_of(running.popleft())
 
     def _tickets(self, start: int, end: int) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
-        """Yield the cipher and the tickets of each chunk that covers the bytes from `start` to `end`.
+        """Yield the cipher and tickets for each chunk covering bytes `start` to `end`.
 
-        A ticket is the gateway's short-lived permission to read a chunk from one node. Tickets come in pages, and are
-        requested again before they expire. The iteration ends early if no node is reachable (`share` is 0) or the
-        gateway gives no ticket. The caller then downloads the rest through the gateway.
+        A ticket is a short-lived permission from the gateway to read a chunk from one node. Tickets are fetched in
+        pages and refreshed before they expire. Iteration stops early if no node is reachable (`share` is 0) or the
+        gateway doesn't issue a ticket. The caller then downloads the rest through the gateway.
         """
         page = deque[pb.ChunkTickets]()
         seal = Seal(b"")
@@ -105,9 +114,10 @@ class DirectDownload:
             yield seal, page.popleft()
 
     def _fetch(self, seal: Seal, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
-        """Return one decrypted chunk in `buffer`, from the first node that delivers it intact, or else the gateway.
+        """Fetch and decrypt one chunk into `buffer`, and return the plaintext.
 
-        `seal.open` decrypts and authenticates the chunk. `_doubt` reports a damaged or missing copy to the gateway.
+        Uses the first node that delivers the chunk intact, and falls back to the gateway. `seal.open` both decrypts and
+        authenticates the chunk. `_doubt` reports a damaged or missing copy to the gateway.
         """
         offset = chunk.position * CHUNK_BYTES
         length = min(CHUNK_BYTES, self._info.file_size - offset)
@@ -127,7 +137,10 @@ class DirectDownload:
         return plain
 
     def _fill_through_gateway(self, offset: int, left: memoryview) -> None:
-        """Fill the buffer `left` with the file's bytes from `offset` on. Raises: ContentDiffers for a wrong length."""
+        """Fill the buffer `left` with the file's bytes, starting at `offset`.
+
+        Raises: ContentDiffers if the gateway sends the wrong number of bytes.
+        """
         with closing(self._relayed(offset, len(left))) as pieces:
             for piece in pieces:
                 self._connections.check_running()
@@ -146,10 +159,10 @@ class DirectDownload:
             self._ask(offset, 0, node.node_id)
 
     def _ask(self, offset: int, length: int, doubted_node_id: str = "") -> pb.GetDownloadTicketsResponse:
-        """Request the tickets for a range of the file's bytes.
+        """Request tickets for a byte range of the file.
 
-        With `doubted_node_id` the gateway returns no tickets, and instead lets that node verify its copy of the chunk
-        at `offset`.
+        If `doubted_node_id` is set, the gateway returns no tickets. Instead, it asks that node to verify its copy of
+        the chunk at `offset`.
         """
         request = pb.GetDownloadTicketsRequest(
             session_token=self._session.token,

@@ -1,4 +1,4 @@
-"""Bring the receipts of nodes to the gateway in batches, while the upload goes on."""
+"""Forward the nodes' acknowledgements to the gateway in batches during an upload."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
-# Receipts are brought often, because a client that is killed must send the chunks of the others again.
+# Kept short because, if the client is killed, it has to resend any chunks whose acknowledgements weren't forwarded.
 EVERY_S = 0.3
 
 
 class Receipts:
-    """The methods raise what the gateway reports."""
+    """Batches acknowledgements for one upload. Its methods raise any error from the gateway."""
 
     def __init__(self, session: Session, upload_id: str) -> None:
-        # This becomes true if a chunk must be sent again.
+        # Whether any chunk has to be resent.
         self.has_failed = False
         self._session = session
         self._upload_id = upload_id
@@ -51,10 +51,10 @@ class Receipts:
             call.cancel()
 
     def _send(self) -> None:
-        """Wait for the previous call, and start one that reports the waiting receipts, without awaiting its reply.
+        """Wait for the previous request, then send the pending acknowledgements in the background.
 
-        A receipt is a node's proof that it has stored a chunk, and the gateway records the chunk only then. The nodes
-        that this client cannot reach (`avoided`) are the last to get further copies.
+        An acknowledgement is a node's proof that it has stored a chunk, and the gateway doesn't record the chunk
+        without one. Nodes that this client can't reach (`avoided`) are the last choice for additional copies.
         """
         self._wait()
         if self._waiting:
@@ -64,7 +64,8 @@ class Receipts:
                 chunks=self._waiting,
                 avoided_node_ids=self._session.gateway.node_reach.avoided,
             )
-            # No deadline, because nodes may copy the chunks over slow lines. Pings notice a dead gateway.
+            # No deadline, because nodes may be replicating the chunks over slow connections. Pings detect a dead
+            # gateway.
             self._call = self._session.gateway.direct.RecordReceipts.future(request)
             self._waiting = []
             self._due_at = time.monotonic() + EVERY_S

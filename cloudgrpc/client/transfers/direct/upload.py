@@ -1,7 +1,7 @@
-"""Encrypt consecutive chunks of an upload and send them to nodes.
+"""Encrypt consecutive chunks of an upload and send them directly to the nodes.
 
-A chunk's nonce comes from its ID. So each ID is used for one read of the file: another node gets the same encrypted
-bytes, and another attempt gets new IDs.
+A chunk's nonce is derived from its ID, so each ID is only ever used for one read of the file. Falling back to another
+node sends the same encrypted bytes, and a new attempt gets new IDs.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 CHUNKS_AT_ONCE = 4
 
-# If a chunk takes longer than this, chunks travel one by one, so that an interruption loses little.
+# If a chunk takes longer than this, chunks are sent one at a time so that an interruption loses little work.
 SLOW_S = 4.0
 
 PROGRESS_S = 0.1
@@ -44,7 +44,7 @@ PROGRESS_S = 0.1
 class _Sending:
     chunk: pb.ChunkTickets
     buffer: memoryview
-    # This is the length before encryption.
+    # The length before encryption.
     length: int
     sent_bytes: int = 0
     reported_bytes: int = 0
@@ -55,10 +55,10 @@ class _Sending:
 
 
 class DirectUpload:
-    """One attempt to fill one gap of an upload."""
+    """A single attempt to upload one range of missing chunks."""
 
     def __init__(self, session: Session, source: Source, upload_id: str, on_progress: OnProgress) -> None:
-        # These are the IDs of the chunks that were read, in order.
+        # The IDs of the chunks read so far, in order.
         self.chunk_ids: list[str] = []
         self._session = session
         self._source = source
@@ -72,11 +72,12 @@ class DirectUpload:
         self._at_once = 1
 
     def run(self, calls: Calls, positions: range) -> bool:
-        """Send the chunks at these positions of the file, and return whether the gateway has recorded them all.
+        """Send the chunks at `positions`, and return whether the gateway recorded all of them.
 
-        After False, the caller asks the gateway what is missing and tries again. `_at_once` starts at 1, and
-        `_collect` raises it if the line is quick. `under_way` lets Ctrl-C cancel the calls. Raises: FileChanged,
-        LocalFile, what the gateway reports; Stopped.
+        If this returns False, the caller asks the gateway which chunks are missing and retries. `_at_once` starts at 1,
+        and `_collect` increases it if the connection is fast. `under_way` lets Ctrl-C cancel the requests.
+
+        Raises: FileChanged, LocalFile, any error from the gateway; Stopped.
         """
         with (
             # NotOffered means that an older gateway has taken over.
@@ -97,11 +98,11 @@ class DirectUpload:
         return False
 
     def _tickets(self, positions: range) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
-        """Yield the cipher and the tickets for each position.
+        """Yield the cipher and tickets for each chunk position.
 
-        A ticket is the gateway's short-lived permission to write a chunk to one node. Tickets come in pages, and are
-        requested again before they expire. A slow line asks for few, because the others would expire unused. The
-        iteration ends early once a chunk has failed or the gateway gives no ticket.
+        A ticket is a short-lived permission from the gateway to write a chunk to one node. Tickets are fetched in pages
+        and refreshed before they expire. Pages are small on a slow connection, where extra tickets would expire unused.
+        Iteration stops early if a chunk has failed or the gateway doesn't issue a ticket.
         """
         page = deque[pb.ChunkTickets]()
         seal = Seal(b"")
@@ -126,7 +127,7 @@ class DirectUpload:
             yield seal, page.popleft()
 
     def _encrypt(self, seal: Seal, chunk: pb.ChunkTickets) -> _Sending:
-        """Read a chunk from the file, which also hashes it, and encrypt it (`seal.close`) into a reusable buffer."""
+        """Read and hash a chunk of the file, then encrypt it (`seal.close`) into a reusable buffer."""
         start = chunk.position * CHUNK_BYTES
         plain = self._plain[: self._source.size - start]
         try:
@@ -139,10 +140,13 @@ class DirectUpload:
         return _Sending(chunk, buffer, len(plain))
 
     def _send(self, sending: _Sending) -> pb.ChunkReceipts:
-        """Send a chunk to the first node that accepts it, and return the receipts. There are none if all nodes fail."""
+        """Send a chunk to the first node that accepts it, and return the acknowledgements.
+
+        The result contains no acknowledgements if every node fails.
+        """
         data = sending.buffer[: sending.length + TAG_BYTES]
         sent = pb.ChunkReceipts(chunk_id=sending.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
-        # One node is enough, because the nodes make the other copies.
+        # One node is enough, because the nodes replicate the chunk themselves.
         for ticket in sending.chunk.tickets:
             with suppress(OSError):
                 receipts = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.note)
@@ -151,7 +155,7 @@ class DirectUpload:
         return sent
 
     def _collect(self) -> None:
-        """Wait a moment for chunks, report the progress, and pass receipts on."""
+        """Wait briefly for chunks to finish, report progress and forward their acknowledgements."""
         done, _ = wait(self._running, PROGRESS_S, FIRST_COMPLETED)
         self._connections.check_running()
         for sending in self._running.values():

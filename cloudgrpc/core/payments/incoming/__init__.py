@@ -1,1 +1,1 @@
-"""Decide about the money that arrives on the operator's own numbers, and about the claims that it pays."""
+"""Rules for money received on the admin's payment numbers, and for matching it to customers' claims."""

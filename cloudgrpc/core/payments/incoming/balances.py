@@ -1,9 +1,9 @@
-"""Check forwarded SMS against the running balance of the operator's account, which a forger does not know.
+"""Check forwarded SMS messages against the running balance of the admin's account, which a forger doesn't know.
 
-Each SMS is a step from one balance to the next. A step fits if it begins exactly at the trusted balance, and its end is
-trusted then. A step that does not fit changes nothing, so one forged SMS cannot prepare a second one. It waits instead,
-because the SMS before it may be late. Trust begins, and resumes after a lost SMS, at a step for which the operator or
-her statement vouches.
+Each SMS is a step from one balance to the next. A step is verified if it starts at exactly the trusted balance, and its
+closing balance then becomes the trusted balance. A step that doesn't match changes nothing, so one forged SMS can't set
+up a second. It's kept waiting instead, because the previous SMS may just be late. The chain of trust starts, or resumes
+after a lost SMS, at a step that the admin or their statement vouches for.
 """
 
 from __future__ import annotations
@@ -23,26 +23,26 @@ if TYPE_CHECKING:
 
 MAX_WAITING_STEPS = 200
 
-# A network may send two SMS in the wrong order within this time. An earlier step never fits, so a guessed balance
-# cannot wait until it comes true.
+# The window within which a mobile network may send two SMS messages out of order. A step that is earlier than this
+# never matches, so a forger can't guess a balance and wait for it to come true.
 REORDERING_US = 300 * SECOND_US
 
-# A reversal undoes a payment in either direction. An unclear SMS may tell of a deposit or of a purchase.
+# A reversal can undo a payment in either direction. An unclear SMS could be about a deposit or a purchase.
 SIGNS = {Kind.RECEIVED: (1,), Kind.PAID_OUT: (-1,), Kind.REVERSAL: (-1, 1), Kind.UNCLEAR: (-1, 1)}
 
 
 class Step(Struct, frozen=True):
-    """A change of the balance. It began at one of `before`, because an SMS does not say who has borne its fee."""
+    """A change in the balance. `before` has each possible opening balance, as an SMS doesn't say who paid the fee."""
 
     before: frozenset[Decimal]
     after: Decimal
     sent_at: int
-    # This is "" unless money was received.
+    # Empty unless money was received.
     transaction_key: str
 
 
 def step_of(entry: Entry, sent_at: int) -> Step | None:
-    """Return the step of an SMS, or None if it does not tell one."""
+    """Return the balance change that an SMS reports, or None if it doesn't report one."""
     if entry.amount is None or entry.balance is None or entry.kind not in SIGNS:
         return None
     before = {entry.balance - sign * entry.amount + fee for sign in SIGNS[entry.kind] for fee in (0, entry.fee)}
@@ -50,9 +50,9 @@ def step_of(entry: Entry, sent_at: int) -> Step | None:
 
 
 class RunningBalance(Struct):
-    """The last trusted step of one account, and the steps that do not fit yet.
+    """An account's last trusted step, and the steps that don't match it yet.
 
-    Both methods return the keys of the transactions that have come to fit.
+    Both public methods return the keys of the newly verified transactions.
     """
 
     trusted: Step | None = None
@@ -72,7 +72,7 @@ class RunningBalance(Struct):
         return fitting_keys
 
     def _follow(self, start: Step) -> list[str]:
-        """Take the waiting steps that continue a trusted one, and trust the last unless a later one is trusted."""
+        """Consume the waiting steps that follow on from `start`. Trust the last, unless a later step is trusted."""
         chain = [start]
         while following := self._next_after(chain[-1]):
             self.waiting.remove(following)

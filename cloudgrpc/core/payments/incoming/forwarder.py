@@ -1,4 +1,4 @@
-"""Define the settings of the SMS forwarder, which is an app on the operator's phone, and what it delivers."""
+"""Settings and delivery types for the SMS forwarder, an app on the admin's phone."""
 
 from __future__ import annotations
 
@@ -16,35 +16,35 @@ from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.letters import is_one_line
 
-# The key follows this path, because an address is all that the app asks for.
+# The key is appended to this path, because the app only asks for a URL.
 PATH = "/forwarder/"
 
 MAX_SENDERS = 10
 SENDER_LETTERS = 30
 
-# This bounds what a stolen key can store.
+# Limits how much data someone with a stolen key can store.
 DELIVERIES_PER_DAY = 2000
 
-# The default cap for a day is this many times the cap for a payment. 300 customers make ten payments on an average day.
+# The default daily cap, as a multiple of the per-payment cap. 300 customers make ten payments on an average day.
 DEFAULT_PAYMENTS_PER_DAY = 20
 
-# The forwarder counts as silent once a claim has waited this long for its SMS.
+# How long a claim can wait for its SMS before the forwarder is considered silent.
 SILENCE_US = 1800 * SECOND_US
 
 
 class Outcome(StrEnum):
-    """What the drive has made of a delivered SMS."""
+    """How the server classified a forwarded SMS."""
 
     RECEIPT = "receipt"
     UNKNOWN_LAYOUT = "unknown_layout"
-    # It reads like a receipt, but was dropped.
+    # The message looked like a payment SMS, but was discarded.
     UNLISTED_SENDER = "unlisted_sender"
     OTHER = "other"
 
 
 @dataclass(frozen=True)
 class Envelope:
-    """What the phone says about an SMS. `sent_at` is 0 if it does not say."""
+    """The metadata that the phone sends with an SMS. `sent_at` is 0 if the phone didn't provide it."""
 
     sender: str
     sim: str = ""
@@ -52,17 +52,17 @@ class Envelope:
 
 
 class Rules(Struct, frozen=True):
-    """The operator's choices. The caps are whole units of `currency`."""
+    """The admin's forwarder settings. The caps are in whole units of `currency`."""
 
     senders: tuple[str, ...] = ()
-    # The drive confirms exact matches automatically.
+    # Whether the server confirms exact matches automatically.
     confirms: bool = False
     max_payment: int = 0
     max_day: int = 0
     currency: str = ""
 
     def check(self) -> None:
-        """Check new rules. Raises: InvalidField."""
+        """Validate new rules. Raises: InvalidField."""
         if not 1 <= len(self.senders) <= MAX_SENDERS:
             raise InvalidField(field="senders", reason=faults.NotInRange(minimum=1, maximum=MAX_SENDERS))
         if not all(0 < len(sender) <= SENDER_LETTERS and is_one_line(sender) for sender in self.senders):
@@ -73,14 +73,14 @@ class Rules(Struct, frozen=True):
                 raise InvalidField(field=name, reason=faults.NotInRange(minimum=1, maximum=MAX_PRICE_XAF))
 
     def exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> Hold | None:
-        """Return the cap that a further payment would exceed. Caps in another currency allow nothing."""
+        """Return the cap that one more payment would exceed, if any. A payment in another currency always does."""
         if currency != self.currency or amount > self.max_payment:
             return Hold.PAYMENT_CAP
         return Hold.DAILY_CAP if confirmed_today + amount > self.max_day else None
 
 
 class Forwarder(Struct, frozen=True):
-    """The stored settings. `key_digest` is "" while no phone is connected."""
+    """The stored forwarder settings. `key_digest` is empty while no phone is connected."""
 
     rules: Rules = Rules()
     key_digest: str = ""

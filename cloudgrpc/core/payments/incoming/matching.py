@@ -1,7 +1,7 @@
-"""Say whether an incoming transaction pays a claim, and propose transactions for a claim whose ID is unknown.
+"""Decide whether an incoming transaction pays a claim, and suggest transactions for a claim with an unknown ID.
 
-A wrong match gives storage away, while a missed one costs the operator one look. So a claim matches only if exactly
-its amount was received under its transaction ID, without any doubt.
+A wrong match gives storage away, while a missed match only costs the admin a quick check. So a claim only matches if
+there is no doubt that its exact amount was received under its transaction ID.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.payments.incoming.transactions import Transaction
     from cloudgrpc.core.payments.statements.entries import Entry
 
-# A regular customer knows the number, and may pay this long before she orders.
+# How long before ordering a customer may pay. Regular customers already know the payment number.
 PAID_AHEAD_US = 7 * DAY_US
 
 MAX_PROPOSALS = 3
@@ -31,15 +31,15 @@ MAX_PROPOSALS = 3
 
 class Verdict(StrEnum):
     MATCHED = "matched"
-    # The money has arrived, but several buyers claim it.
+    # The money has arrived, but more than one customer is claiming it.
     CONTESTED = "contested"
     OTHER_AMOUNT = "other_amount"
     OTHER_CURRENCY = "other_currency"
     AMBIGUOUS_AMOUNT = "ambiguous_amount"
     TOO_OLD = "too_old"
-    # The operator may have confirmed this money already, under another ID.
+    # The admin may have already confirmed this money under another ID.
     MAYBE_COUNTED = "maybe_counted"
-    # Only a forwarded SMS reports the money, and that SMS has failed a check.
+    # The only evidence of the money is a forwarded SMS that failed a check.
     UNVERIFIED = "unverified"
     PAID_OUT = "paid_out"
     FAILED = "failed"
@@ -48,7 +48,7 @@ class Verdict(StrEnum):
     NOT_FOUND = "not_found"
 
 
-# The first of these kinds among an ID's entries explains why it is no incoming transaction.
+# Why an ID isn't an incoming transaction, by entry kind. The first kind listed here that the ID has is used.
 EXPLANATIONS = {
     Kind.REVERSAL: Verdict.REVERSED,
     Kind.FAILED: Verdict.FAILED,
@@ -59,7 +59,7 @@ EXPLANATIONS = {
 
 @dataclass(frozen=True)
 class UnlistedConfirmation:
-    """Money that the operator has used up under an ID that no SMS or statement has, such as that of another network."""
+    """Money that the admin marked as used under an ID that isn't in any SMS or statement, such as another network's."""
 
     account_id: str
     payer: str
@@ -69,40 +69,40 @@ class UnlistedConfirmation:
 
 @dataclass(frozen=True)
 class Claimed:
-    """What a buyer says she has paid. `key` is the transaction ID in the form of `transaction_ids.key`."""
+    """What a customer says they paid. `key` is the transaction ID, normalised by `transaction_ids.key`."""
 
     key: str
     amount: int
     currency: str
     has_rivals: bool = False
-    # The drive has changed its currency since the order.
+    # Whether the server's currency has changed since the order was placed.
     is_in_former_currency: bool = False
     ordered_at: int = 0
-    # This is the moment of the last correction, if there was one.
+    # The time of the claim, or of its last correction.
     claimed_at: int = 0
     account_id: str = ""
-    # The buyer says to have paid from this name or number.
+    # The name or number that the customer says they paid from.
     payer: str = ""
     full_name: str = ""
-    # The ID is a part of a used one, or contains one.
+    # Whether the ID contains, or is part of, an ID that has already been used.
     resembles_used_id: bool = False
-    # These are of all buyers, because one person can have several accounts.
+    # Includes every customer's confirmations, because one person can have several accounts.
     unlisted_confirmations: Sequence[UnlistedConfirmation] = ()
 
 
 @dataclass(frozen=True)
 class Finding:
-    """The verdict about one claim, and the entry on which it rests."""
+    """The verdict on a claim, and the entry it's based on."""
 
     verdict: Verdict
     entry: Entry | None = None
 
 
 def judge(claim: Claimed, transaction: Transaction | None) -> Verdict:
-    """Compare a claim with the transaction of its ID."""
+    """Compare a claim with the transaction that has the claimed ID."""
     if transaction is None:
         return Verdict.NOT_FOUND
-    # After a change of currency, a bare number could be in the old one or in the new one.
+    # After a currency change, an amount without a currency could be in either the old or the new currency.
     lacks_currency = claim.is_in_former_currency and not transaction.currency
     may_be_counted = any(_may_have_used(one, claim, transaction) for one in claim.unlisted_confirmations)
     has_failed_check = transaction.hold in {Hold.UNKNOWN_LAYOUT, Hold.BALANCE, Hold.REFUSED}
@@ -120,7 +120,7 @@ def judge(claim: Claimed, transaction: Transaction | None) -> Verdict:
 
 
 def _may_have_used(confirmation: UnlistedConfirmation, claim: Claimed, transaction: Transaction) -> bool:
-    """Return whether the operator may have had this transaction in mind when she confirmed another ID."""
+    """Return whether the admin may have meant this transaction when confirming a different ID."""
     if not transaction.has_arrived_before(confirmation.confirmed_at):
         return False
     if confirmation.account_id == claim.account_id:
@@ -132,9 +132,9 @@ def _may_have_used(confirmation: UnlistedConfirmation, claim: Claimed, transacti
 
 
 def propose(claim: Claimed, unused: Iterable[Transaction]) -> list[Transaction]:
-    """Return the transactions that may be the claim's, the most likely first.
+    """Return the transactions that could belong to the claim, most likely first.
 
-    Those are the transactions of its payer. Without any, they are those of its amount from around its time.
+    These are the payer's transactions or, if there are none, transactions for the same amount at around the same time.
     """
     possible = [
         one
@@ -163,7 +163,10 @@ def _is_too_old(claim: Claimed, transaction: Transaction) -> bool:
 
 
 def reconcile(entries: Sequence[Entry], claims: Sequence[Claimed], now: int = 0) -> list[Finding]:
-    """Judge each claim by one statement alone. This also explains the IDs that it has, but not as money received."""
+    """Evaluate each claim against a single statement.
+
+    This also explains IDs that appear in the statement, but not as money received.
+    """
     report = reports.of_entries(entries, now)
     received = {one.transaction_key: one for one in report.transactions}
     for reversal in report.reversals:
@@ -179,7 +182,7 @@ def reconcile(entries: Sequence[Entry], claims: Sequence[Claimed], now: int = 0)
 
 
 def _finding(claim: Claimed, transaction: Transaction | None, naming: list[Entry]) -> Finding:
-    """Decide about a claim. `naming` are the entries that have its ID anywhere in their text."""
+    """Return the finding for a claim. `naming` lists the entries that mention its ID anywhere in their text."""
     own = {entry.kind: entry for entry in reversed(naming) if entry.key == claim.key or entry.kind == Kind.REVERSAL}
     if transaction:
         return Finding(judge(claim, transaction), own.get(Kind.REVERSAL) or own[Kind.RECEIVED])

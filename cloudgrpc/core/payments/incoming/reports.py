@@ -1,6 +1,6 @@
-"""Reduce the entries of a statement or of messages to what the drive keeps: money received, and its reversals.
+"""Reduce statement or SMS entries to what the server stores: incoming transactions and their reversals.
 
-The operator's own spending, and the text of every entry, are left out.
+The admin's own spending and the text of the entries are discarded.
 """
 
 from __future__ import annotations
@@ -27,19 +27,21 @@ MAX_NAMED_KEYS = 30
 
 @dataclass(frozen=True)
 class Report:
-    """What one paste, file or forwarded SMS says."""
+    """The data extracted from one pasted text, file or forwarded SMS."""
 
     transactions: list[Transaction]
     reversals: list[Reversal]
-    # A statement covers these moments, from the midnight before its first row to its last row. Messages cover none.
+    # The time range that a statement covers, from the midnight before its first row to its last row. Empty for SMS
+    # messages.
     period: range = range(0)
-    # The statement lists these IDs as failed or cancelled, whatever an earlier report has said.
+    # Keys that the statement lists as failed or cancelled, regardless of what an earlier report said.
     failed_keys: frozenset[str] = frozenset()
 
     def lacking(self, unchecked: Collection[Transaction], senders: Collection[str]) -> list[Transaction]:
-        """Return those of the unchecked transactions that the statement should have shown.
+        """Return the transactions in `unchecked` that should have appeared in the statement.
 
-        `senders` have reported some of its rows by SMS, and so tell to which of the operator's accounts it belongs.
+        `senders` are the SMS senders that reported some of the statement's rows. They show which of the admin's
+        accounts the statement is for.
         """
         in_period = [one for one in unchecked if one.moment in self.period]
         if senders:
@@ -49,7 +51,7 @@ class Report:
 
 
 def of_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> Report:
-    """Return the report of entries whose times are in the zone with this offset."""
+    """Build a report from entries whose local times have the given UTC offset."""
     offset_us = utc_offset_s * SECOND_US
     by_key: dict[str, list[Entry]] = defaultdict(list)
     for entry in entries:
@@ -69,7 +71,10 @@ def of_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> Rep
 
 
 def _has_failed_permanently(entry: Entry) -> bool:
-    """Return whether a row says that its money will not arrive. A reversal that has failed leaves the money."""
+    """Return whether a row says that its money will never arrive.
+
+    A failed reversal doesn't count, because it leaves the money in the account.
+    """
     if not entry.is_row or entry.kind != Kind.FAILED:
         return False
     words = words_of(entry.text)
@@ -78,7 +83,7 @@ def _has_failed_permanently(entry: Entry) -> bool:
 
 def _transaction(receipts: list[Entry], now: int, offset_us: int) -> Transaction:
     first = receipts[0]
-    # Two statements that overlap list a transaction twice, which is harmless if they agree.
+    # Overlapping statements list a transaction twice, which is harmless as long as they agree.
     is_agreed = len({entry.amount for entry in receipts}) == 1
     return Transaction(
         transaction_key=first.key,
@@ -96,7 +101,7 @@ def _transaction(receipts: list[Entry], now: int, offset_us: int) -> Transaction
 
 
 def _takes_back(entry: Entry, received: dict[str, Transaction]) -> bool:
-    """Return whether an entry is a debit that names a receipt, and is too large to be its fee."""
+    """Return whether an entry is a debit that mentions an incoming payment and is too large to be its fee."""
     if entry.kind != Kind.PAID_OUT:
         return False
     amounts = [received[key].amount for key in {entry.key, *entry.named_keys} if key in received]
@@ -129,7 +134,7 @@ def _period(entries: Sequence[Entry], offset_us: int) -> range:
 def _moment(entry: Entry, offset_us: int) -> int | None:
     if entry.local_time is None:
         return None
-    # A date before 1970 would give a moment that counts as none, or that cannot be shown.
+    # A date before 1970 would give a timestamp that is treated as missing, or that can't be displayed.
     return max(1, int(entry.local_time.replace(tzinfo=UTC).timestamp()) * SECOND_US - offset_us)
 
 

@@ -1,4 +1,4 @@
-"""Define an incoming transaction, merge two reports of it, and find the transactions that a reversal undoes."""
+"""Define incoming transactions, merge two reports of the same transaction, and match reversals to transactions."""
 
 from __future__ import annotations
 
@@ -16,77 +16,78 @@ from cloudgrpc.text.collation import fold
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-# An SMS gives its time without seconds.
+# Times in an SMS don't include seconds.
 MINUTE_US = 60 * SECOND_US
 
-# A transaction stays in the list for this long, which is twice the time in which an order can be claimed.
+# How long a transaction is kept: twice as long as an order can be claimed.
 KEPT_US = 60 * DAY_US
 
-# A used transaction stays for this long if it has an alarm, or still waits for its statement.
+# How long a used transaction is kept if it has an alarm or is still waiting for its statement.
 KEPT_IN_DOUBT_US = 365 * DAY_US
 
-# A reversal without an ID casts doubt on all of its payer's transactions of the first period before it. If there are
-# none, it undoes the last one of the second period. So it spares the previous month's renewal.
+# How far back to look for the target of a reversal without an ID. All of the payer's transactions in the shorter window
+# are put in doubt. If there are none, only the latest transaction in the longer window is reversed. This leaves the
+# previous month's renewal alone.
 USUAL_REVERSAL_US = 7 * DAY_US
 LATEST_REVERSAL_US = 35 * DAY_US
 
 
 class Source(StrEnum):
-    """Where the facts of a transaction come from. Each source corrects those above it."""
+    """Where a transaction's details came from. Each source overrides those listed before it."""
 
-    # The operator has confirmed a payment whose transaction was not in the list.
+    # The admin confirmed a payment whose transaction wasn't in the list.
     TYPED = "typed"
     SMS = "sms"
     STATEMENT = "statement"
 
 
 class Hold(StrEnum):
-    """Why the drive leaves a forwarded transaction to the operator."""
+    """Why a forwarded transaction is held for the admin to review."""
 
     UNKNOWN_LAYOUT = "unknown_layout"
     BALANCE = "balance"
-    # The operator has refused a claim of it.
+    # The admin rejected a claim for this transaction.
     REFUSED = "refused"
     PAYMENT_CAP = "payment_cap"
     DAILY_CAP = "daily_cap"
 
 
 class Alarm(StrEnum):
-    """Why the money of a confirmed payment may be gone."""
+    """Why the money for a confirmed payment may be gone."""
 
     REVERSED = "reversed"
-    # An SMS reported the money, but the statement for its time does not.
+    # An SMS reported the money, but it isn't in the statement for that period.
     MISSING = "missing"
 
 
 class Transaction(Struct, frozen=True):
-    """Money that was reported as received. Keys have the form of `transaction_ids.key`."""
+    """Money that was reported as received. Keys are normalised by `transaction_ids.key`."""
 
     transaction_key: str
     transaction_id: str
     source: str
-    # This is None if it can be read in several ways, or if two reports disagree.
+    # None if the amount is ambiguous, or if two reports disagree.
     amount: Decimal | None
-    # This is "" if the report names none.
+    # Empty if the report doesn't give a currency.
     currency: str = ""
-    # The payer's network has this ID for it.
+    # The transaction's ID on the payer's network.
     other_key: str = ""
     payer_number: str = ""
     payer_name: str = ""
     network: str = ""
     occurred_at: int | None = None
     is_reversed: bool = False
-    # The forwarder has delivered it as an SMS of this sender.
+    # The SMS sender, if the forwarder delivered this transaction.
     sender: str = ""
     hold: str = ""
-    # This payment has used it up.
+    # The payment that used this transaction.
     payment_id: str = ""
     auto_confirmed_at: int | None = None
     alarm: str = ""
-    # The operator has seen this alarm, and has left the payment as it is.
+    # An alarm that the admin has seen and dismissed without changing the payment.
     dismissed_alarm: str = ""
     created_at: int = 0
-    # This rises with each change, so a replay recognises the later row by it.
+    # Increases with every change, so that a replay can tell which row is newer.
     changed_at: int = 0
 
     @property
@@ -94,26 +95,26 @@ class Transaction(Struct, frozen=True):
         return self.occurred_at or self.created_at
 
     def has_arrived_before(self, moment: int) -> bool:
-        # A wrong time zone can date a transaction after its arrival in the list.
+        # With the wrong time zone, a transaction can appear to have happened after it was added to the list.
         return min(self.moment + MINUTE_US, self.created_at) < moment
 
     def as_reversed(self) -> Transaction:
         return replace(self, is_reversed=True).with_alarm(Alarm.REVERSED)
 
     def with_alarm(self, alarm: Alarm) -> Transaction:
-        """Return the transaction with an alarm, unless it is unused or the operator has dismissed that alarm."""
+        """Return the transaction with `alarm` set, unless it's unused or the admin has dismissed that alarm."""
         return replace(self, alarm=alarm) if self.payment_id and alarm != self.dismissed_alarm else self
 
 
 class Reversal(Struct, frozen=True):
-    """Money that went back to its payer. It may be reported before the transaction that it undoes."""
+    """Money that was returned to the payer. It may be reported before the transaction that it reverses."""
 
     reversal_id: str
-    # These are the keys of all its words that could be IDs, with spaces between them.
+    # The space-separated keys of every word in the entry that could be an ID.
     named_keys: str
-    # It happened no later than this.
+    # The latest time at which the reversal could have happened.
     latest_at: int
-    # These three are empty if the report says which ID it undoes.
+    # These three fields are empty if the report gives the ID of the reversed transaction.
     amount: Decimal | None = None
     payer_number: str = ""
     payer_name: str = ""
@@ -122,7 +123,7 @@ class Reversal(Struct, frozen=True):
         return f" {transaction.transaction_key} " in f" {self.named_keys} "
 
     def resembles(self, transaction: Transaction) -> bool:
-        """Return whether a transaction has this reversal's amount and payer, and came in the weeks before it."""
+        """Return whether a transaction has this reversal's amount and payer, and arrived in the weeks before it."""
         if self.amount is None or self.amount != transaction.amount:
             return False
         is_later = (transaction.occurred_at or 0) > self.latest_at
@@ -133,7 +134,7 @@ class Reversal(Struct, frozen=True):
         return same_name(self.payer_name, transaction.payer_name)
 
     def undone(self, transactions: Collection[Transaction]) -> list[Transaction]:
-        """Return the transactions that this reversal undoes, or may undo."""
+        """Return the transactions that this reversal applies to, or may apply to."""
         if named := list(filter(self.names, transactions)):
             return named
         similar = sorted(filter(self.resembles, transactions), key=lambda one: one.moment)
@@ -142,13 +143,16 @@ class Reversal(Struct, frozen=True):
 
 
 def same_name(first: str, second: str) -> bool:
-    """Return whether one name has all words of the other, in any order. Networks often add a middle name."""
+    """Return whether one name contains every word of the other, in any order.
+
+    Mobile networks often add a middle name.
+    """
     shorter, longer = sorted((set(fold(name).split()) for name in (first, second)), key=len)
     return bool(shorter) and shorter <= longer
 
 
 def merged(known: Transaction, reported: Transaction) -> Transaction:
-    """Return a known transaction with what a further report says about it."""
+    """Return a known transaction, updated with the details from a new report."""
     is_contradicted = not _agree(known, reported)
     if known.source == Source.STATEMENT and reported.source != Source.STATEMENT:
         return known

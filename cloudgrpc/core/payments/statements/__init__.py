@@ -1,4 +1,4 @@
-"""Read what the mobile money networks send to an operator: her statements and her SMS.
+"""Parse the statements and SMS messages that mobile money networks send to an admin.
 
-`reading` turns any such text into `entries`, with `tables`, `pdf_rows` or `messages`. It knows nothing of the claims.
+`reading` turns any such text into `entries`, using `tables`, `pdf_rows` or `messages`. It knows nothing about claims.
 """

@@ -1,7 +1,8 @@
-"""Read amounts of money, whichever marks they use for thousands and for decimals.
+"""Parse amounts of money, whichever thousands and decimal separators they use.
 
-"1,500.00", "1.500,00" and "1 500" each have one meaning. "1.500" has two, so a table's other amounts must show
-which mark is the decimal one. If they do not, the amount stays unread. In an SMS, the currency decides.
+"1,500.00", "1.500,00" and "1 500" are unambiguous. "1.500" has two possible values, so in a table the other amounts
+must show which decimal separator is in use. If they don't, the amount is left unparsed. In an SMS, the currency
+decides.
 """
 
 from __future__ import annotations
@@ -19,23 +20,23 @@ if TYPE_CHECKING:
 
 DECIMAL_MARKS = frozenset(".,")
 
-# No amount is longer, even with its currency. The limit keeps the patterns below quick.
+# No real amount is longer, even including its currency. The limit keeps the patterns below fast.
 MAX_LETTERS = 40
 
-# An amount is digits with marks between them. A currency or a sign may stand on either side.
+# Digits with separators between them, and an optional currency or sign on either side.
 _AMOUNT = re.compile(r"(?P<before>\D*)(?P<digits>\d(?:[\d ',.]*\d)?)(?P<after>\D*)")
 
 # Accountants write a debit as -500, 500-, (500) or 500 DR, and a credit also as 500 CR.
 _DEBIT_SIGN = re.compile(r"[-(]|\bDR\b")
 _NOT_CURRENCY = re.compile(r"\b[CD]R\b|[^A-Z$€£₦₵¢]")
 
-# A whole number has no separators, or groups of three digits. India's groups have two, except for the last.
+# A whole number has either no separators or groups of three digits. In India, all groups but the last have two.
 _WHOLE = re.compile(r"\d+|[1-9]\d{0,2}(?P<separator>[ ',.])(?:\d{2,3}(?P=separator))*\d{3}")
 
 _CFA_FRANCS = ("XAF", "XOF")
 _FRANCS = (*_CFA_FRANCS, "BIF", "CDF", "CHF", "DJF", "GNF", "KMF", "RWF")
 
-# Each sign or local name stands for one of these currencies.
+# Maps each currency symbol or local name to the currencies that it can mean.
 _LOCAL_NAMES: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(["FCFA", "CFA"], _CFA_FRANCS),
     **dict.fromkeys(["F", "FR", "FRS", "FRANCS"], _FRANCS),
@@ -65,7 +66,8 @@ _LOCAL_NAMES: dict[str, tuple[str, ...]] = {
 _ISO_CODE_LETTERS = 3
 _GROUP_DIGITS = 3
 
-# These patterns find an amount in a sentence in lower case. Any three letters but a common word may be an ISO code.
+# Patterns for finding an amount in a lower-case sentence. Any three letters can be an ISO code, unless they're a common
+# word.
 _COMMON_WORDS = "and|bal|est|fee|for|has|new|now|par|ref|sur|tax|tid|via|was"
 _NAMES = "|".join(re.escape(name.lower()) for name in sorted(_LOCAL_NAMES, key=len, reverse=True))
 _CURRENCY = rf"(?:f cfa|{_NAMES}|(?!{_COMMON_WORDS})[a-z]{{3}})(?![a-z'])"
@@ -73,13 +75,13 @@ _DIGITS = r"(?>\d{1,12}(?: \d{3}(?!\d)){0,3}(?:[.,]\d{1,4}(?!\d)){0,4})(?!\d)"
 MONEY_WITH_CURRENCY = rf"(?:{_CURRENCY}\.? ?{_DIGITS}|{_DIGITS} ?{_CURRENCY})"
 MONEY = rf"(?:{MONEY_WITH_CURRENCY}|{_DIGITS})"
 
-# "F CFA" and "francs" are the longest names of a currency. A cell with more letters is a text with a number in it.
+# The longest currency names are "F CFA" and "francs". A cell with more letters is just text that contains a number.
 _MAX_CURRENCY_LETTERS = 6
 
 
 @dataclass(frozen=True)
 class Amount:
-    """An amount as it was written. `digits` still has its marks. `currency_name` is in capital letters, or ""."""
+    """An amount as written. `digits` still includes separators. `currency_name` is upper case, or empty."""
 
     digits: str
     is_negative: bool = False
@@ -92,17 +94,17 @@ class Amount:
 
 @dataclass(frozen=True)
 class Notation:
-    """What is known about how one statement writes its amounts.
+    """What is known about a statement's number format.
 
-    `decimal_marks` has one mark if the statement's amounts show it, and otherwise both. `has_cents` is false for a
-    currency without a smaller unit, such as the CFA franc.
+    `decimal_marks` contains the decimal separator if the statement's amounts reveal it, and both candidates otherwise.
+    `has_cents` is false for a currency without a minor unit, such as the CFA franc.
     """
 
     decimal_marks: frozenset[str]
     has_cents: bool
 
     def value(self, amount: Amount) -> Decimal | None:
-        """Return the size of an amount without its sign, or None if it has no meaning or two."""
+        """Return the absolute value of an amount, or None if it's invalid or ambiguous."""
         readings = _readings(amount.digits)
         if len(set(readings.values())) == 1:
             return next(iter(readings.values()))
@@ -111,19 +113,19 @@ class Notation:
         if len(self.decimal_marks) == 1:
             (mark,) = self.decimal_marks
             return readings[mark]
-        # Nobody writes three decimals of a currency that has none, so the mark separates thousands.
+        # No one writes three decimal places for a currency that has none, so this must be a thousands separator.
         return None if self.has_cents else max(readings.values())
 
 
 def parse(text: str) -> Amount | None:
-    """Return the amount that a cell holds, or None if it holds anything else."""
+    """Parse a cell as an amount, or return None if it contains anything else."""
     written = plain_number(text).replace("\N{RIGHT SINGLE QUOTATION MARK}", "'").upper()
-    # In East Africa "500/-" and "500/=" mean 500 shillings, so that dash is no sign.
+    # In East Africa, "500/-" and "500/=" mean 500 shillings, so this dash isn't a minus sign.
     written = written.removesuffix("/-").removesuffix("/=")
     found = _AMOUNT.fullmatch(written) if len(written) <= MAX_LETTERS else None
     if found is None:
         return None
-    # The text ".50" is half a unit, but the dot in "Ksh.50" ends the currency's name.
+    # ".50" is half a unit, but the dot in "Ksh.50" is part of the currency name.
     if re.fullmatch(r"\W*[.,]", found["before"]):
         return None
     surroundings = f"{found['before']} {found['after']}"
@@ -134,7 +136,10 @@ def parse(text: str) -> Amount | None:
 
 
 def in_message(text: str, currency: str) -> Decimal | None:
-    """Return an amount of an SMS. Three digits after a mark are thousands, unless the currency has three decimals."""
+    """Parse an amount from an SMS.
+
+    A separator followed by three digits marks thousands, unless the currency has three decimal places.
+    """
     amount = parse(text)
     if amount is None:
         return None
@@ -144,9 +149,9 @@ def in_message(text: str, currency: str) -> Decimal | None:
 
 
 def typed(text: str, currency: str) -> Decimal | None:
-    """Return an amount that a person has typed, or None unless it has one meaning in this currency.
+    """Parse an amount typed by a person. Return None unless it's unambiguous in this currency.
 
-    "2.000" is 2000 francs, but could be 2 or 2000 cedis. The page's `typedAmount` follows the same rules.
+    "2.000" is 2000 francs, but could be 2 or 2000 cedis. The web app's `typedAmount` follows the same rules.
     """
     amount = parse(text)
     value = in_message(text, currency)
@@ -161,15 +166,15 @@ def typed(text: str, currency: str) -> Decimal | None:
 
 
 def currency_of(text: str, expected: str) -> str:
-    """Return the currency that is written beside an amount, as `iso_code` does."""
+    """Return the currency written next to an amount, converted by `iso_code`."""
     amount = parse(text)
     return iso_code(amount.currency_name, expected) if amount else ""
 
 
 def iso_code(name: str, expected: str) -> str:
-    """Return the ISO code for a currency's name, which is `expected` if the name can mean that.
+    """Return the ISO code for a currency name, preferring `expected` if the name is ambiguous.
 
-    An unknown name is returned in capital letters, so that it equals no order's currency.
+    An unknown name is returned in upper case, so that it won't match any order's currency.
     """
     letters = _NOT_CURRENCY.sub("", name.upper())[:_MAX_CURRENCY_LETTERS]
     codes = _LOCAL_NAMES.get(letters, (letters,))
@@ -182,7 +187,7 @@ def is_currency_name(name: str) -> bool:
 
 
 def notation_of(amounts: Iterable[Amount], *, has_cents: bool) -> Notation:
-    """Learn the decimal mark from those amounts of a statement that can be read with only one of the two marks."""
+    """Detect a statement's decimal separator from the amounts that are only valid with one of the two."""
     proven: set[str] = set()
     for amount in amounts:
         readings = _readings(amount.digits)
@@ -192,7 +197,7 @@ def notation_of(amounts: Iterable[Amount], *, has_cents: bool) -> Notation:
 
 
 def _readings(digits: str) -> dict[str, Decimal]:
-    """Return the value of the digits for each decimal mark with which they form a number."""
+    """Return the value of the digits under each decimal separator that gives a valid number."""
     readings = {}
     for mark in DECIMAL_MARKS:
         whole, _, fraction = digits.partition(mark)

@@ -1,6 +1,6 @@
-"""Read the time of a transaction. The networks write their local time, and name no zone.
+"""Parse transaction times. Mobile networks use local time and don't give a time zone.
 
-They put the day before the month. Only a spreadsheet with American settings swaps the two.
+They put the day before the month. Only spreadsheets with US settings swap the two.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from cloudgrpc.core.payments.statements.entries import simplified
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-# The English and French names of the months begin like this.
+# Prefixes of the English and French month names.
 _MONTHS = ("jan", "feb|fev", "mar", "apr|avr", "may|mai", "jun|juin", "jul|juil", "aug|aou", "sep", "oct", "nov", "dec")
 _MONTH = rf"(?:{'|'.join(_MONTHS)})[a-z]{{0,6}}\.?"
 _YEAR = r"(?:\d{4}|\d\d)"
@@ -24,14 +24,14 @@ _DATE = (
 )
 _BEFORE_TIME = r"(?:,? (?:at |a |saa ?)?|t)"
 
-# This pattern has no groups, so that others can contain it. It applies to text as `simplified` returns it.
+# Matches text returned by `simplified`. It has no capturing groups, so it can be embedded in other patterns.
 MOMENT = rf"{_DATE}(?:{_BEFORE_TIME}\d\d?[:h]\d\d(?::\d\d)?(?: ?[ap]m)?)?"
 _PARTS = re.compile(rf"({_DATE})(?:{_BEFORE_TIME}(\d\d?)[:h](\d\d)(?::(\d\d))?(?: ?([ap])m)?)?")
 
-# The IDs of Orange and Airtel hold the date and the time, as in PP261228.0912.B40517.
+# Orange and Airtel IDs contain the date and time, as in PP261228.0912.B40517.
 _DATED_ID = re.compile(r"[A-Za-z]{2}(\d\d)(\d\d)(\d\d)\.(\d\d)(\d\d)\.\w+")
 
-# A cell that has lost its format shows the days since this date.
+# A date cell that has lost its formatting shows the number of days since this date.
 _SPREADSHEET_EPOCH = datetime.fromisoformat("1899-12-30")
 _SERIAL_DAYS = re.compile(r"[45]\d{4}(?:[.,]\d{1,15})?")
 
@@ -39,7 +39,7 @@ _CENTURY = range(2000, 2100)
 
 
 def find(text: str, *, is_month_first: bool = False) -> datetime | None:
-    """Return the first date of a text with its time, or with midnight. Return None if it has no valid date."""
+    """Return the first date and time in the text (midnight if there's no time), or None if missing or invalid."""
     if _SERIAL_DAYS.fullmatch(text):
         since_epoch = timedelta(days=float(text.replace(",", ".")))
         return _SPREADSHEET_EPOCH + timedelta(seconds=round(since_epoch.total_seconds()))
@@ -63,7 +63,7 @@ def in_id(transaction_id: str) -> datetime | None:
 
 
 def are_month_first(cells: Iterable[str]) -> bool:
-    """Return whether some date of a column is valid only with the month before the day."""
+    """Return whether any date in a column is only valid with the month before the day."""
     return any(not find(cell) and find(cell, is_month_first=True) for cell in cells)
 
 

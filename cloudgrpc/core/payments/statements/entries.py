@@ -1,6 +1,6 @@
-"""Define one transaction of a statement, and the English and French words that tell what kind it is.
+"""Define a statement entry, and the English and French keywords that identify its kind.
 
-The patterns apply to text as `words_of` returns it: in lower case, without accents and without punctuation.
+The patterns match text returned by `words_of`: lower case, without accents or punctuation.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ _WORD = re.compile(transaction_ids.ID_IN_SENTENCE, re.IGNORECASE)
 class Kind(StrEnum):
     RECEIVED = "received"
     PAID_OUT = "paid_out"
-    # The transaction failed, or has not ended yet.
+    # The transaction failed or is still pending.
     FAILED = "failed"
-    # The entry undoes a transaction, or says that it was undone.
+    # The entry reverses a transaction, or says that it was reversed.
     REVERSAL = "reversal"
     # The statement does not show whether the money has arrived.
     UNCLEAR = "unclear"
@@ -34,30 +34,31 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True)
 class Entry:
-    """One row or message of a statement. A fact that it lacks, or that has two readings, is "" or None."""
+    """A single statement row or message. Missing or ambiguous fields are "" or None."""
 
     line_number: int
     text: str
     transaction_id: str = ""
     kind: Kind = Kind.UNCLEAR
-    # The amount has no sign, because `kind` tells the direction.
+    # Unsigned, because `kind` gives the direction.
     amount: Decimal | None = None
-    # This is an ISO code, or the name as it was written if that is not known.
+    # An ISO code, or the name as written if it isn't recognised.
     currency: str = ""
-    # The network names these beside its own ID: that of the payer's network, or of the transaction that is undone.
+    # IDs that the network gives alongside its own: the ID on the payer's network, or the ID of the reversed
+    # transaction.
     other_ids: tuple[str, ...] = ()
-    # The party is the payer, or the recipient of money paid out. Compare the number with `parties.same_number`.
+    # The other party: the payer, or the recipient of an outgoing payment. Compare numbers with `parties.same_number`.
     party_number: str = ""
     party_name: str = ""
-    # The time has no zone, and is midnight if only the day is known.
+    # A naive local time, or midnight if only the date is known.
     local_time: datetime | None = None
-    # This is the balance after the transaction.
+    # The balance after the transaction.
     balance: Decimal | None = None
     fee: Decimal = Decimal(0)
     network: str = ""
-    # The whole message is a receipt in one of the `layouts`.
+    # Whether the whole message is a payment SMS that matches one of the `layouts`.
     is_known_layout: bool = False
-    # The entry comes from a table or a PDF, and not from an SMS.
+    # Whether the entry came from a table or PDF rather than an SMS.
     is_row: bool = False
 
     @property
@@ -66,7 +67,10 @@ class Entry:
 
     @property
     def named_keys(self) -> set[str]:
-        """The keys of all words. They prove no payment, because a payer can type any ID as her reference."""
+        """The keys of every word in the text.
+
+        They don't prove a payment, because a payer can type any ID as their reference.
+        """
         return {self.key, *map(transaction_ids.key, _WORD.findall(self.text))} - {""}
 
 
@@ -78,7 +82,8 @@ FAILURE = re.compile(
     r"\b(fail(ed|ure)|unsuccessful|declined|rejected|cancell?ed|expired|pending|incomplete|not completed"
     r"|echec|echouee?|refusee?|rejetee?|annulee?|expiree?|en attente|en cours)\b"
 )
-# Both are kinds of FAILURE. A pending transaction may still succeed, and a cancelled one may have succeeded before.
+# Both are subsets of `FAILURE`. A pending transaction may still succeed, and a cancelled one may have succeeded
+# earlier.
 PENDING = re.compile(r"\b(pending|incomplete|not completed|en attente|en cours)\b")
 CANCELLED = re.compile(r"\b(cancell?ed|annulee?)\b")
 REVERSAL = re.compile(r"\b(revers(al|ed)|refund(ed)?|rollback|chargeback|annulation|rembourse(ment|e)?)\b")
@@ -91,18 +96,18 @@ OUTGOING = re.compile(
     r"|(paid|payment|pay bill|transfer) to|envoi|envoyee?|retrait|sortante?|sortie|decaissement|achat|vers)\b"
 )
 
-# M-Pesa books its overdraft as money paid in, under the ID of the payment that needed it.
+# M-Pesa records an overdraft as money paid in, under the ID of the payment that it covered.
 LOAN = re.compile(r"\boverdraft\b")
 
 
 def simplified(text: str) -> str:
-    """Return a text in lower case, with single spaces, and without accents and invisible characters."""
+    """Convert text to lower case, collapse whitespace, and remove accents and invisible characters."""
     visible = text if text.isascii() else plain_number(text)
     return " ".join(fold(visible).split())
 
 
 def without_account(details: str) -> str:
-    """Return M-Pesa's description of a transaction without the account number, which the payer has typed."""
+    """Remove the account number, which the payer typed, from an M-Pesa transaction description."""
     return re.split(r"(?i) acc\.", details)[0]
 
 

@@ -1,10 +1,11 @@
-"""List the layouts in which the networks tell a payee that money has arrived, and recognise a whole SMS by them.
+"""List each mobile network's payment SMS layouts, and match whole messages against them.
 
-A layout fixes the place of each fact, so nothing that the payer has typed is taken for the ID, the amount or the
-balance. To add a layout, add its template here and a sample to `tests/support/network_messages.py`.
+A layout fixes the position of each field, so text typed by the payer is never mistaken for the ID, amount or balance.
+To add a layout, add its template here and a sample to `tests/support/network_messages.py`.
 
 In a template, `{field}` is one of `_FIELDS`, `[text]` is optional, and `(one|other)` is a choice. Case, spaces, full
-stops, commas and colons are ignored, because the networks vary them. An advertisement may follow.
+stops, commas and colons are ignored, because the networks aren't consistent about them. The message may end with an
+advertisement.
 """
 
 from __future__ import annotations
@@ -103,7 +104,7 @@ TEMPLATES = {
     "Wave": ("Vous avez recu {amount} De {payer} {time} [Nouveau solde: {balance}] [+infos: {digits}] Avec WDF {id}",),
 }
 
-# All repetitions of free text are bounded, which keeps the search quick.
+# Every free-text pattern has a bounded length, which keeps matching fast.
 _FIELDS = {
     "id": rf"(?P<id>{wording.ID})",
     "other_id": rf"(?P<other_id>{wording.ID})",
@@ -125,7 +126,7 @@ _GAP = r"[ .,:]{0,4}+"
 
 @dataclass(frozen=True)
 class Receipt:
-    """The fields of a message in a known layout, as they were written. A field that it lacks is ""."""
+    """The raw fields of a payment SMS with a known layout. Missing fields are empty."""
 
     network: str
     id: str
@@ -140,7 +141,7 @@ class Receipt:
 
 
 def find(message: str) -> Receipt | None:
-    """Return the fields of a simplified message, or None unless it has a known layout with only one reading."""
+    """Return the fields of a simplified message, or None unless it unambiguously matches a known layout."""
     for network, pattern in _patterns():
         if found := pattern.match(message):
             receipt = Receipt(network, **found.groupdict(""))
@@ -151,7 +152,7 @@ def find(message: str) -> Receipt | None:
 def _is_doubtful(receipt: Receipt) -> bool:
     """Return whether the free text imitates the network's own fields, or casts doubt on the payment.
 
-    If a payer's note imitates the rest of the layout, the real fields end up in the advertisement.
+    If a payer's note imitates the rest of the layout, the real fields end up in `advertisement`.
     """
     free_text = f"{receipt.payer} | {receipt.note} | {receipt.advertisement}"
     if wording.LABELLED_ID.search(free_text) or wording.BALANCE.search(free_text):

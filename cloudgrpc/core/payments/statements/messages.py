@@ -1,7 +1,7 @@
-"""Read one SMS of the operator's phone: by its layout if that is known, and otherwise by its wording.
+"""Parse an SMS from the admin's phone, using its layout if that is known and its wording otherwise.
 
-Money counts as received only if the message begins by saying so. The buyer's own message says "sent" or "paid", and
-so never counts.
+Money only counts as received if the message starts by saying so. The customer's own message says "sent" or "paid", so
+it never counts.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from cloudgrpc.core.payments.statements.entries import Entry, Kind, simplified, 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-# No message or row of a statement is longer. The limit keeps the patterns quick.
+# No real message or statement row is longer. The limit keeps the patterns fast.
 MAX_LETTERS = 1000
 
 
 def read(text: str, line_number: int, currency: str, own_numbers: Sequence[str]) -> Entry:
-    """Return the transaction of a message that is on one line. Any other text gives an unclear entry."""
+    """Parse a single-line message. Text that isn't a transaction produces an unclear entry."""
     unread = Entry(line_number, text)
     message = simplified(text[: MAX_LETTERS + 1])
     if max(len(text), len(message)) > MAX_LETTERS:
@@ -44,7 +44,7 @@ def _direction(body: str, own_numbers: Sequence[str]) -> Kind:
         return Kind.PAID_OUT if wording.PAID_OUT.match(body) else Kind.UNCLEAR
     if parties.is_among(parties.number_in(transfer["payer"]), own_numbers):
         return Kind.PAID_OUT
-    # A payer's name could imitate the recipient.
+    # A payer's name could be made to look like the recipient part of the message.
     has_one_recipient = len(wording.RECIPIENT.findall(body)) == 1
     is_to_operator = has_one_recipient and parties.is_among(transfer["payee"], own_numbers)
     has_succeeded = wording.SUCCEEDED.search(body.replace(transfer["payer"], ""))
@@ -76,7 +76,7 @@ def _by_wording(unread: Entry, message: str, direction: Kind, currency: str) -> 
     transaction_id = _own_id(message)
     originals = wording.REVERSED_ID.findall(body) if kind == Kind.REVERSAL else []
     balances = {amounts.in_message(balance, currency) for balance in wording.BALANCE.findall(body)}
-    # A private text may speak of money too, but has neither an ID nor a balance.
+    # A personal message may mention money too, but it won't have an ID or a balance.
     if direction == Kind.UNCLEAR and not (transaction_id or originals or balances):
         return replace(unread, kind=Kind.FAILED) if kind == Kind.FAILED else unread
 
@@ -104,7 +104,7 @@ def _kind(body: str, direction: Kind) -> Kind:
     if direction == Kind.RECEIVED:
         opening = wording.RECEIVED.match(body) or wording.BETWEEN_NUMBERS.match(body)
         has_second_transaction = opening and _has_transaction(body[opening.end() :])
-        # These words may be the payer's own, so they must not undo the payments of others.
+        # The payer may have typed these words, so they must not be able to reverse other people's payments.
         return Kind.UNCLEAR if has_failed or is_reversal or has_second_transaction else Kind.RECEIVED
     if entries.CANCELLED.search(words) and direction == Kind.UNCLEAR and not is_reversal:
         return Kind.REVERSAL
@@ -114,7 +114,7 @@ def _kind(body: str, direction: Kind) -> Kind:
 
 
 def _has_transaction(rest: str) -> bool:
-    """Return whether a second transaction follows the beginning of a receipt, even one in unknown words."""
+    """Return whether the rest of a payment SMS contains a second transaction, even with unknown wording."""
     if rest.startswith(" vers "):
         return True
     labelled_id = wording.LABELLED_ID.search(rest)
@@ -125,7 +125,7 @@ def _has_transaction(rest: str) -> bool:
 
 
 def _own_id(message: str) -> str:
-    """Return the message's ID, or "" if it names several, one of which the payer may have typed."""
+    """Return the message's ID, or "" if it has several, since the payer may have typed one of them."""
     leading = wording.leading_id(message)
     ids: list[str] = [leading] if leading else wording.LABELLED_ID.findall(message)
     is_certain = len(set(map(transaction_ids.key, ids))) == 1 and transaction_ids.has_usable_length(ids[0])
@@ -133,7 +133,7 @@ def _own_id(message: str) -> str:
 
 
 def _amount_and_party(body: str) -> tuple[str, str]:
-    """Return the parts of a message that name the amount and the other side. Either may be ""."""
+    """Return the parts of a message that give the amount and the other party. Either may be empty."""
     if received := wording.RECEIVED.match(body):
         payer = wording.PAYER.match(body, received.end())
         return "".join(received.groups("")), payer[1] if payer else ""

@@ -1,7 +1,7 @@
-"""Turn a statement of any form into entries: a table, the text of a PDF, or many SMS that were pasted together.
+"""Parse any kind of statement into entries: a table, the text of a PDF, or several SMS messages pasted together.
 
-Pasted text does not show where a message ends. A line therefore stands alone unless it clearly continues the message
-above it, because a receipt must never take over its neighbour's ID or status.
+Pasted text doesn't show where each message ends. A line is therefore treated separately unless it clearly continues the
+message above, because a payment SMS must never pick up a neighbouring message's ID or status.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.payments.statements.entries import Entry
 
-# A narrow screen or column breaks one transaction into at most this many lines.
+# The maximum number of lines that a narrow screen or column wraps one transaction into.
 MAX_WRAPPED_LINES = 12
 
 
 def read_statement(text: str, currency: str, own_numbers: Sequence[str] = ()) -> list[Entry]:
     """Return an entry for each row or message.
 
-    `currency` is the drive's, and decides what a name such as "F" means. `own_numbers` are those of the operator's
-    places to pay.
+    `currency` is the server's currency, and is used to resolve ambiguous names such as "F". `own_numbers` are the
+    admin's payment numbers.
     """
     if rows := tables.read(text, currency, own_numbers):
         return rows
@@ -35,7 +35,7 @@ def read_statement(text: str, currency: str, own_numbers: Sequence[str] = ()) ->
 
 
 def read_message(text: str, currency: str, own_numbers: Sequence[str] = ()) -> Entry:
-    """Read a text that is known to be one SMS. A line break in it never begins a second transaction."""
+    """Parse text that is known to be a single SMS, so a line break never starts a second transaction."""
     return messages.read(" ".join(text.split()), line_number=1, currency=currency, own_numbers=own_numbers)
 
 
@@ -45,7 +45,7 @@ def count_rounded_ids(entries: Iterable[Entry]) -> int:
 
 
 def _parts(text: str) -> Iterator[tuple[int, str]]:
-    """Yield each message or row on one line, with the number of the line on which it began."""
+    """Yield the starting line number and text of each message or row, joined into a single line."""
     first_number = 0
     lines: list[str] = []
     for number, raw_line in enumerate(text.split("\n"), 1):
@@ -62,7 +62,7 @@ def _parts(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _continues(lines: list[str], next_line: str) -> bool:
-    """Return whether a line belongs to the lines above it."""
+    """Return whether a line continues the lines above it."""
     if not next_line or len(lines) >= MAX_WRAPPED_LINES or sum(map(len, [*lines, next_line])) > messages.MAX_LETTERS:
         return False
     above = simplified(" ".join(lines))
@@ -77,7 +77,7 @@ def _continues(lines: list[str], next_line: str) -> bool:
 def _continues_message(above: str, line: str) -> bool:
     if not wording.body_of(above):
         return not wording.leading_id(line)
-    # A payer can type a line break and a false receipt into her note.
+    # A payer can type a line break and a fake payment SMS into their note.
     if wording.ends_in_note(above):
         return True
     if wording.begins_message(line):

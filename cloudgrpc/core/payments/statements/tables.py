@@ -1,12 +1,12 @@
-"""Read a statement that is a table: a CSV file, a workbook, or cells that were copied from a web page.
+"""Parse a tabular statement: a CSV file, a workbook, or cells copied from a web page.
 
-The headings tell what each column means, so a balance or a fee is never taken for money received. These layouts are
-known by their headings, and others work if they use the same words:
+Columns are identified by their headings, so a balance or fee is never mistaken for money received. The following
+layouts are recognised, and others work if their headings use the same words:
 
     M-Pesa         Receipt No., Details, Transaction Status, Paid In, Withdrawn, Balance
     Orange Money   Référence, Service, Statut, Débit, Crédit
-    Wave           Identifiant de transaction, Type de transaction, Montant brut (with a sign), Frais, Solde
-    MTN MoMo       Id, Status, Type, From, To, Amount (with a sign), or F_ID, Amount, Bal Before, Bal After
+    Wave           Identifiant de transaction, Type de transaction, Montant brut (signed), Frais, Solde
+    MTN MoMo       Id, Status, Type, From, To, Amount (signed), or F_ID, Amount, Bal Before, Bal After
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
 
 DELIMITERS = "\t;,|"
 
-# A heading is never longer. The limit spares the comparison of long descriptions with all headings.
+# No real heading is longer. The limit avoids comparing long descriptions with every heading pattern.
 MAX_HEADING_LETTERS = 50
 
-# A line with only a form feed ends a sheet of a workbook.
+# A line containing only a form feed marks the end of a worksheet.
 END_OF_SHEET = ["\f"]
 
 
@@ -41,9 +41,9 @@ class Column(Enum):
     ID = auto()
     CREDIT = auto()
     DEBIT = auto()
-    # The amount before fees. Only reports for merchants have it, and they give money paid out a minus sign.
+    # The amount before fees. Only merchant reports have this column, and they show outgoing money as negative.
     GROSS = auto()
-    # This column holds money in both directions, with or without a sign.
+    # Both incoming and outgoing amounts, signed or unsigned.
     AMOUNT = auto()
     CURRENCY = auto()
     STATUS = auto()
@@ -55,15 +55,16 @@ class Column(Enum):
     TIME = auto()
     SENDER = auto()
     RECIPIENT = auto()
-    # This column names the other side, whichever way the money went.
+    # The other party, whichever way the money went.
     PARTY = auto()
     PARTY_NAME = auto()
     BALANCE_BEFORE = auto()
     BALANCE = auto()
 
 
-# These are the headings of each column, as patterns for `words_of`. If a table has several of them, the earliest
-# pattern wins. That matters for "Reference", which beside a transaction ID is a text that the payer has typed.
+# Heading patterns for each column, matched against the output of `words_of`. If several headings in a table match, the
+# earliest pattern wins. This matters for "Reference": if the table also has a transaction ID column, the reference is
+# text typed by the payer.
 _HEADINGS = {
     Column.ID: (
         r"f id|financial (transaction )?id|(m ?pesa )?receipt( no| number)?",
@@ -107,17 +108,17 @@ _MONEY = (*_MONEY_IN, Column.DEBIT, Column.BALANCE_BEFORE, Column.BALANCE)
 # A heading may end in its currency, as in "Paid In (KES)" or "Montant FCFA".
 _CURRENCY_IN_HEADING = re.compile(r"\(([^()]*)\)\W*$|(?<=[a-z] )([A-Z]{3,4})$")
 
-# A spreadsheet takes an ID of digits for a number. It may add decimals, or round it to a form such as 1.15E+10.
+# Spreadsheets treat an all-digit ID as a number, and may add decimals or round it to something like 1.15E+10.
 _ADDED_DECIMALS = re.compile(r"(?<=\d{3})[.,]0{1,2}$")
 ROUNDED_ID = re.compile(r"\b\d(?:[.,]\d+)?E\+\d\d\b", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
 class _Header:
-    """The place of each known column, the number of all columns, and the currency that the headings name.
+    """The index of each known column, the total number of columns, and the currency given in the headings.
 
-    Orange Money has "Débit" and "Crédit" a second time, for its commissions. `places` has the first of equal headings,
-    and `debit_places` has all that name a debit.
+    Orange Money repeats "Débit" and "Crédit" for its commissions. When a heading is repeated, `places` has the first
+    index. `debit_places` has the indexes of all debit columns.
     """
 
     places: dict[Column, int]
@@ -144,7 +145,7 @@ class _Row:
 
     @property
     def is_shifted(self) -> bool:
-        """Whether cells stand under wrong headings: a comma without quotes has split one, or an empty one was lost."""
+        """Whether cells are under the wrong headings, because of an unquoted comma or a dropped empty cell."""
         return any(self.cells[self.header.width :]) or len(self.cells) <= self.header.places.get(Column.BALANCE, 0)
 
     @property
@@ -154,7 +155,7 @@ class _Row:
 
 @dataclass(frozen=True)
 class _Conventions:
-    """What only all rows together show. `is_signed` means that some row's amount has a minus sign."""
+    """Formatting detected from the table as a whole. `is_signed` is true if any row has a negative amount."""
 
     notation: Notation
     is_signed: bool
@@ -162,9 +163,9 @@ class _Conventions:
 
 
 def read(text: str, currency: str, own_numbers: Sequence[str]) -> list[Entry]:
-    """Return the rows below the headings, or nothing if the text is no table with transaction IDs and amounts.
+    """Parse the rows below the headings. Return [] unless the text is a table with IDs and amounts.
 
-    `own_numbers` are those of the operator's places to pay. Money that went to one of them was received.
+    `own_numbers` are the admin's payment numbers. Money sent to any of them counts as received.
     """
     for delimiter in DELIMITERS:
         rows = list(_rows(text, delimiter)) if delimiter in text else []
@@ -184,7 +185,10 @@ def _conventions(rows: list[_Row], currency: str) -> _Conventions:
 
 
 def _rows(text: str, delimiter: str) -> Iterator[_Row]:
-    """Yield each row with the last headings above it. Titles come before the first, and each page may repeat them."""
+    """Yield each row with the nearest header above it.
+
+    Titles come before the first header, and each page may repeat the header.
+    """
     reader = csv.reader(io.StringIO(text), delimiter=delimiter, skipinitialspace=True)
     header = None
     line_number = 1
@@ -198,12 +202,12 @@ def _rows(text: str, delimiter: str) -> Iterator[_Row]:
                 yield _Row(line_number, cells, header)
             line_number = reader.line_num + 1
     except csv.Error:
-        # A quote that is never closed has swallowed the rest. The rows before it are still good.
+        # An unclosed quote has swallowed the rest of the text. The earlier rows are still valid.
         return
 
 
 def _header(cells: list[str]) -> _Header | None:
-    """Return the columns that the cells name, or None unless they name a transaction ID and an amount."""
+    """Parse the cells as a header, or return None unless they include transaction ID and amount headings."""
     if any(cell[:1].isdecimal() for cell in cells):
         return None
     headings = [
@@ -219,7 +223,7 @@ def _header(cells: list[str]) -> _Header | None:
     if Column.ID not in places or not money_places:
         return None
     if Column.PARTY in places:
-        # Orange Money has "N° de Compte" twice: first for the operator's account, and then for the other side's.
+        # Orange Money has "N° de Compte" twice: first for the admin's account, then for the other party's.
         party_heading = headings[places[Column.PARTY]]
         places[Column.PARTY] = max(place for place, name in enumerate(headings) if name == party_heading)
     named = _CURRENCY_IN_HEADING.search(cells[money_places[0]])
@@ -259,7 +263,7 @@ def _entry(row: _Row, conventions: _Conventions, currency: str, own_numbers: Seq
 
 
 def _transaction_id(cell: str) -> str:
-    """Return the ID of a cell without what a spreadsheet has added, or "" for a cell such as "N/A" or "Total"."""
+    """Return the ID in a cell without spreadsheet formatting, or "" for a cell such as "N/A" or "Total"."""
     if ROUNDED_ID.search(cell):
         return ""
     written = re.sub(r"[^A-Z0-9._-]", "", entries.simplified(_ADDED_DECIMALS.sub("", cell)).upper())
@@ -267,7 +271,7 @@ def _transaction_id(cell: str) -> str:
 
 
 def _party(row: _Row, kind: Kind) -> str:
-    """Return the text that names the other side. MTN writes a number as "FRI:233240000002/MSISDN"."""
+    """Return the text that identifies the other party. MTN writes numbers as "FRI:233240000002/MSISDN"."""
     side = Column.RECIPIENT if kind in (Kind.PAID_OUT, Kind.REVERSAL) else Column.SENDER
     cell = row.cell(Column.PARTY) or row.cell(side).removeprefix("FRI:").removesuffix("/MSISDN")
     return cell or parties.in_details(entries.without_account(row.cell(Column.DETAILS)))
@@ -277,7 +281,7 @@ def _kind(row: _Row, own_numbers: Sequence[str], *, is_signed: bool) -> Kind:
     status = words_of(row.cell(Column.STATUS))
     description = words_of(f"{row.cell(Column.TYPE)} {entries.without_account(row.cell(Column.DETAILS))}")
     is_marked_reversal = words_of(row.cell(Column.IS_REVERSAL)) in ("true", "yes", "1", "vrai", "oui")
-    # A status may also stand in a column whose heading is not known.
+    # The status may also be in a column with an unrecognised heading.
     has_failure_cell = any(entries.FAILURE.fullmatch(words_of(cell)) for cell in row.cells)
     if has_failure_cell or entries.FAILURE.search(status):
         return Kind.FAILED
@@ -291,7 +295,7 @@ def _kind(row: _Row, own_numbers: Sequence[str], *, is_signed: bool) -> Kind:
 
 
 def _direction(row: _Row, description: str, own_numbers: Sequence[str], *, is_signed: bool) -> Kind:
-    """Decide where the money of a successful row went. `is_signed` means that some row's amount has a minus sign."""
+    """Return the direction of a successful row. `is_signed` is true if any row has a negative amount."""
     if _is_negative(row.amount(row.money_column)):
         return Kind.PAID_OUT
     if row.has(Column.CREDIT):
@@ -310,7 +314,8 @@ def _direction_by_column(row: _Row) -> Kind:
         return Kind.UNCLEAR
     if is_debit:
         return Kind.PAID_OUT
-    # A commission is smaller than its transaction. If a further debit is not, the credit is itself the commission.
+    # A commission is always smaller than its transaction. So if another debit column is at least as large as the
+    # credit, the credit itself is the commission.
     credit = _rough_value(row.amount(Column.CREDIT))
     debits = [amounts.parse(cell) for place, cell in enumerate(row.cells) if place in row.header.debit_places]
     is_commission = any(_rough_value(debit) >= credit > 0 for debit in debits)
@@ -318,27 +323,27 @@ def _direction_by_column(row: _Row) -> Kind:
 
 
 def _rough_value(amount: Amount | None) -> Decimal:
-    """Return the size of an amount for a comparison, or 0. Three digits after a mark are taken as thousands."""
+    """Return an amount's absolute value for comparisons, or 0. An ambiguous separator marks thousands."""
     if amount is None:
         return Decimal(0)
     return amounts.notation_of([amount], has_cents=False).value(amount) or Decimal(0)
 
 
 def _direction_without_sign(row: _Row, description: str, own_numbers: Sequence[str]) -> Kind:
-    """Decide where the money went if one column holds all amounts, and none of them has a minus sign."""
+    """Return a row's direction when all amounts are in one column and none of them is negative."""
     before = row.amount(Column.BALANCE_BEFORE)
     after = row.amount(Column.BALANCE)
     if before and after:
         return _direction_by_balance(before, after)
     if _is_to(row, own_numbers):
         return Kind.RECEIVED
-    # The direction may stand in a column whose heading is not known, so all cells are searched.
+    # The direction may be in a column with an unrecognised heading, so search every cell.
     if _is_some(row.amount(Column.DEBIT)) or entries.OUTGOING.search(words_of(" ".join(row.cells))):
         return Kind.PAID_OUT
-    # A payer can put words into the details, but money paid out has no such payer.
+    # A payer can put their own words in the details, but that can't happen for outgoing money.
     if entries.INCOMING.search(description):
         return Kind.RECEIVED
-    # A table with none of these columns is a list of receipts. With one of them, it may list both directions.
+    # A table with none of these columns only lists incoming payments. With any of them, it may list both directions.
     has_both_directions = any(map(row.has, (Column.TYPE, Column.DETAILS, Column.RECIPIENT, Column.BALANCE)))
     return Kind.UNCLEAR if has_both_directions else Kind.RECEIVED
 
@@ -351,7 +356,7 @@ def _direction_by_balance(before: Amount, after: Amount) -> Kind:
 
 
 def _is_to(row: _Row, own_numbers: Sequence[str]) -> bool:
-    """Return whether the row names one of the operator's numbers as its recipient."""
+    """Return whether the row's recipient is one of the admin's payment numbers."""
     return parties.is_among(row.cell(Column.RECIPIENT), own_numbers)
 
 

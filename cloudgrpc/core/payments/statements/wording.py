@@ -1,7 +1,7 @@
-"""Name the phrases that the networks' SMS have in common, in English, French and Swahili.
+"""Patterns for phrases that are common to the mobile networks' SMS messages, in English, French and Swahili.
 
-The patterns apply to text as `entries.simplified` returns it. Only the beginning of a message tells its direction,
-because later words may be a note that the payer has typed.
+The patterns match text returned by `entries.simplified`. Only the start of a message determines its direction, because
+later words may be a note typed by the payer.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from cloudgrpc.core.payments.statements.amounts import MONEY, MONEY_WITH_CURRENC
 from cloudgrpc.core.payments.statements.dates import MOMENT
 from cloudgrpc.core.payments.transaction_ids import ID_IN_SENTENCE
 
-# An ID has a digit, or else the length of M-Pesa's or Wave's.
+# An ID either contains a digit or has the length of an M-Pesa or Wave ID.
 ID = (
     r"(?=[a-z_.-]{0,16}\d|t_|(?:[a-z]{10,11}|[a-z]{17})\b)(?!transaction|successful|financiere)"
     rf"(?=[\w.-]{{6}})(?i:{ID_IN_SENTENCE})"
@@ -23,10 +23,10 @@ _ID_LABEL = (
 )
 LABELLED_ID = re.compile(rf"(?<!external )(?<!external transaction )\b{_ID_LABEL}(?:[ :.]{{1,3}}|(?=\d{{9}}))({ID})")
 
-# A row of a statement begins with a date, or with its ID and a date. No known SMS has either after the ID's label.
+# A statement row starts with a date, or with its ID and a date. No known SMS has either after the ID label.
 ROW_AFTER_LABEL = re.compile(rf"\b{_ID_LABEL}[ :.]{{1,3}}(?={ID})(?:{ID}[ ,;|])?{MOMENT}")
 
-# These parts may stand before the sentence that tells what happened. MTN Rwanda wraps some messages in "*165*S*".
+# Text that can come before the sentence describing the transaction. MTN Rwanda wraps some messages in "*165*S*".
 _CONFIRMED = r"(?:confirmed|confirme|imethibitishwa)\b"
 _CONFIRMED_ID = re.compile(rf"\b{ID} {_CONFIRMED}")
 _PREFACE = re.compile(
@@ -35,7 +35,7 @@ _PREFACE = re.compile(
     rf"|(?P<bare>[a-z0-9]{{11}})\.(?= (?:ksh|you have))|{_CONFIRMED})?[., ]{{0,2}}(?:on {MOMENT}[., ]{{0,2}})?"
 )
 
-# A number without a currency could count points or megabytes, so the payer must follow it at once.
+# A number without a currency could be points or megabytes, so it only counts if the payer comes right after it.
 _AMOUNT = rf"({MONEY_WITH_CURRENCY}|{MONEY}(?= (?:from|de|du)\b))"
 RECEIVED = re.compile(
     r"(?:you have received(?: a payment of)?|(?:payment|cash in) received for|umepokea"
@@ -56,7 +56,7 @@ _OTHER_BEGINNING = re.compile(
     r"|(?:transfert|paiement|payment|depot) (?:de|of|received|effectue)|(?:your|votre|la) transaction)\b"
 )
 
-# Orange Cameroon sends one text to both sides, so only the numbers tell the direction.
+# Orange Cameroon sends the same text to both parties, so only the numbers show the direction.
 BETWEEN_NUMBERS = re.compile(
     r"(?:transfert de|successful transfer from|depot effectue par) (?P<payer>\d{8,13}\b.{0,80}?) (?:vers|to) "
     r"(?P<payee>\d{8,13})\b"
@@ -80,7 +80,7 @@ ANY_AMOUNT = re.compile(rf"(?<![\w.,])(?!(?:[a-z]{{1,3}} )?(?:\d{{8}}|\d+[-/:]\d
 REVERSED_ID = re.compile(rf"\btransaction ({ID})")
 NOTE = re.compile(r"\b(?:reference|reason|motif|message(?: from sender| de l'expediteur)?) ?:")
 
-# A line that begins like this is a further field of the message above it.
+# A line that starts like this is another field of the message above it.
 FIELD = re.compile(
     r"(?:(?:your|votre|new|nouveau|current|available|financial|transaction|trans|m-pesa|account|utility) ){0,3}"
     rf"(?:{_ID_LABEL}|bal|balance|solde|fee|frais|cost|reference|reason|message|details|number)\b"
@@ -88,13 +88,13 @@ FIELD = re.compile(
 
 
 def leading_id(message: str) -> str:
-    """Return the ID with which a message begins, or "". No payer can have typed it."""
+    """Return the ID at the start of a message, or "". A payer can't have typed an ID in this position."""
     preface = _PREFACE.match(message)
     return preface[preface.lastgroup] if preface and preface.lastgroup else ""
 
 
 def body_of(message: str) -> str:
-    """Return a message without the greeting, ID and time with which it may begin."""
+    """Return a message without its leading greeting, ID and time, if it has any."""
     return _PREFACE.sub("", message, count=1)
 
 
@@ -107,7 +107,7 @@ def begins_message(line: str) -> bool:
 
 
 def ends_in_note(message: str) -> bool:
-    """Return whether a message has reached the payer's note, and its ID or balance is still to come."""
+    """Return whether a partial message ends in the payer's note, with its ID or balance still to come."""
     note = NOTE.search(message)
     if note is None or leading_id(message) or LABELLED_ID.search(message, note.end()):
         return False
@@ -115,7 +115,7 @@ def ends_in_note(message: str) -> bool:
 
 
 def names_transaction(text: str) -> bool:
-    """Return whether any part of a text reads like a receipt or a payment."""
+    """Return whether any part of the text looks like an incoming or outgoing payment."""
     if _CONFIRMED_ID.search(text):
         return True
     starts = [word.start() for word in re.finditer(r"\w+", text)]

@@ -1,1 +1,1 @@
-"""Keep the operator's incoming transactions. Every change takes the lock of the quotas, as those of claims do."""
+"""Store the admin's incoming transactions. As with claims, every change takes the quota lock."""

@@ -1,7 +1,7 @@
-"""Store the settings of the SMS forwarder, as one row of the site's settings, and its last deliveries.
+"""Store the SMS forwarder's settings (a single row in the site settings) and its latest deliveries.
 
-Each change is a revocation, so that no restore brings back an ended key, a removed sender or a higher cap. It has the
-kind of an access key, because release 0.5.0 refuses a journal with a kind that it does not know.
+Every change is recorded as a revocation, so that a restore can't bring back a revoked key, a removed sender or a higher
+cap. The revocation uses the access key kind, because release 0.5.0 rejects a journal that contains an unknown kind.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from cloudgrpc.meta.payments.models import IncomingTransaction, LastDelivery, Wa
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
-# This is the name of the row, and the subject of its revocations.
+# The row's name, also used as the subject of its revocations.
 SETTING = "forwarder"
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads first use a type concurrently.
 _DECODER = msgspec.json.Decoder(Forwarder)
 
 
@@ -37,7 +37,7 @@ def stored() -> Forwarder:
 
 
 def configure(rules: Rules, new_key_digest: str, visitor: Visitor, operator: str) -> None:
-    """Replace the rules. A digest other than "" also replaces the key."""
+    """Replace the rules, and also the key if `new_key_digest` isn't empty."""
     overcommit.lock_quotas()
     _store(Forwarder(rules, new_key_digest or stored().key_digest))
     revocations.note(Kind.ACCESS_KEY, SETTING)
@@ -48,7 +48,7 @@ def configure(rules: Rules, new_key_digest: str, visitor: Visitor, operator: str
 
 
 def disconnect(visitor: Visitor, operator: str) -> None:
-    """End the key, and with it the automatic confirmations."""
+    """Revoke the key and turn off automatic confirmation."""
     overcommit.lock_quotas()
     _store(Forwarder(msgspec.structs.replace(stored().rules, confirms=False)))
     revocations.note(Kind.ACCESS_KEY, SETTING)
@@ -56,7 +56,7 @@ def disconnect(visitor: Visitor, operator: str) -> None:
 
 
 def replay(value: str) -> bool:
-    """Take over the value that the row had after the restored backup. Return whether that has ended a key."""
+    """Apply a value written after the restored backup was made, and return whether that revoked a key."""
     restored_digest = stored().key_digest
     later = _DECODER.decode(value)
     _store(later)
@@ -71,7 +71,7 @@ def _store(forwarder: Forwarder) -> None:
 
 
 def _distrust_deliveries() -> None:
-    """Leave what an ended key has delivered to the operator, because the phone may have been stolen."""
+    """Hold a revoked key's deliveries for admin review, because the phone may have been stolen."""
     Wallet.delete().execute()
     LastDelivery.delete().execute()
     IncomingTransaction.update(hold=Hold.BALANCE, changed_at=IncomingTransaction.changed_at + 1).where(

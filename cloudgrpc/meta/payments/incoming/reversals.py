@@ -1,4 +1,4 @@
-"""Store reversals, and mark the transactions that they undo, whichever of the two is reported first."""
+"""Store reversals and mark the transactions they undo, regardless of which is reported first."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.payments.incoming.transactions import Transaction
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads first use a type concurrently.
 _DECODER = msgspec.json.Decoder(list[Reversal])
 
 
 def apply(reported: Collection[Reversal], saved: Collection[Transaction]) -> None:
-    """Store and apply the new reversals, and apply the known ones to the transactions that were just saved."""
+    """Store and apply new reversals, and apply existing ones to the transactions that were just saved."""
     known = _stored()
     known_ids = {one.reversal_id for one in known}
     new = {one.reversal_id: one for one in reported if one.reversal_id not in known_ids}
@@ -37,7 +37,7 @@ def apply(reported: Collection[Reversal], saved: Collection[Transaction]) -> Non
 
 
 def forget_payers(account_id: str) -> None:
-    """Reduce the reversals of an account's payments to the IDs that they undo."""
+    """Erase payer details from reversals of an account's payments, keeping the IDs that they undo."""
     its_payments = Payment.select(Payment.payment_id).where(Payment.account_id == account_id)
     is_its = IncomingTransaction.payment_id.in_(its_payments)
     its_reversed = transactions.select(is_its & IncomingTransaction.is_reversed)

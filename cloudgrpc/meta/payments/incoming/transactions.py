@@ -1,6 +1,6 @@
-"""Store and find incoming transactions, and tell which IDs are used up.
+"""Store and look up incoming transactions, and track which transaction IDs have been used.
 
-The rows expire. A used ID does not, because it stands in its payment or in an alias of that payment.
+The rows expire, but a used ID stays used, because it's stored in its payment or in an alias of that payment.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ _IS_UNCHECKED = (
     & (IncomingTransaction.dismissed_alarm == "")
 )
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads first use a type concurrently.
 _DECODER = msgspec.json.Decoder(list[Transaction])
 
 
 def select(condition: Any, limit: int | None = None) -> list[Transaction]:
-    """Return the transactions that meet a condition, the newest first."""
+    """Return the transactions that match a condition, newest first."""
     moment = fn.COALESCE(IncomingTransaction.occurred_at, IncomingTransaction.created_at)
     query = IncomingTransaction.select().where(condition).order_by(moment.desc(), IncomingTransaction.transaction_key)
     return _DECODER.decode(msgspec.json.encode(list(query.limit(limit).dicts())))
@@ -53,7 +53,7 @@ def by_key(keys: Iterable[str]) -> dict[str, Transaction]:
 
 
 def find(key: str) -> Transaction | None:
-    """Return the transaction that has this ID as its own, or else as that of the payer's network."""
+    """Look up a transaction by its own ID, falling back to the ID from the payer's mobile network."""
     found = select(IncomingTransaction.transaction_key == key) or select(IncomingTransaction.other_key == key)
     return found[0] if len(found) == 1 else None
 
@@ -69,7 +69,7 @@ def save(changed: Collection[Transaction]) -> None:
 
 
 def unused(search: str = "") -> list[Transaction]:
-    """Return the newest unused transactions. `search` is a part of an ID, or of a payer's name or number."""
+    """Return the newest unused transactions. `search` matches part of an ID, payer name or payer number."""
     condition = IncomingTransaction.payment_id == ""
     if search:
         text = without_nul(search)
@@ -83,12 +83,12 @@ def unused(search: str = "") -> list[Transaction]:
 
 
 def with_alarms() -> list[tuple[Transaction, Payment]]:
-    """Return the payments whose money may be gone, unless they were refunded."""
+    """Return the payments whose money may be missing, excluding refunded ones."""
     return _with_completed_payments(select(_HAS_ALARM))
 
 
 def unchecked() -> list[tuple[Transaction, Payment]]:
-    """Return the payments that rest on a forwarded SMS alone, and have no alarm."""
+    """Return the payments that are backed only by a forwarded SMS and have no alarm."""
     return _with_completed_payments(select(_IS_UNCHECKED & ~_HAS_ALARM))
 
 
@@ -101,14 +101,14 @@ def _with_completed_payments(used: list[Transaction]) -> list[tuple[Transaction,
 
 
 def auto_confirmed_today() -> int:
-    """Return the sum of the payments that the drive has confirmed automatically in the last 24 hours."""
+    """Return the total amount of the payments confirmed automatically in the last 24 hours."""
     recent = IncomingTransaction.select(IncomingTransaction.payment_id)
     is_recent = Payment.payment_id.in_(recent.where(IncomingTransaction.auto_confirmed_at > now() - DAY_US))
     return int(Payment.select(fn.SUM(Payment.received_amount)).where(is_recent).scalar() or 0)
 
 
 def users_of(keys: Iterable[str]) -> dict[str, str]:
-    """Return, for each of these IDs that is used up, the ID of the payment that has used it."""
+    """Map each of these transaction IDs that has been used to the ID of the payment that used it."""
     found: dict[str, str] = {}
     for batch in batches(list(keys)):
         aliases = TransactionAlias.select(TransactionAlias.transaction_key, TransactionAlias.payment_id)
@@ -119,20 +119,20 @@ def users_of(keys: Iterable[str]) -> dict[str, str]:
 
 
 def add_aliases(payment_id: str, keys: set[str]) -> None:
-    """Use up those of these IDs that are still unused."""
+    """Mark these transaction IDs as used by the payment, skipping any that are already used."""
     for key in keys - {"", *users_of(keys)}:
         TransactionAlias.create(transaction_key=key, payment_id=payment_id)
 
 
 def forget_payers(account_id: str) -> None:
-    """Erase the names and numbers from which an account's payments came."""
+    """Erase the payer names and numbers from the transactions for an account's payments."""
     its_payments = Payment.select(Payment.payment_id).where(Payment.account_id == account_id)
     erasure = IncomingTransaction.update(payer_number="", payer_name="", changed_at=IncomingTransaction.changed_at + 1)
     erasure.where(IncomingTransaction.payment_id.in_(its_payments)).execute()
 
 
 def of_removed_buyers(payment_ids: Iterable[str]) -> set[str]:
-    """Return those of these payments whose account was removed, and whose payer must therefore stay erased."""
+    """Return the subset of `payment_ids` whose account was removed, so payer details must stay erased."""
     buyer = Account.select(Account.account_id).where(Account.account_id == Payment.account_id, Account.root_id != "")
     query = Payment.select(Payment.payment_id).where(~fn.EXISTS(buyer))
     found = (query.where(Payment.payment_id.in_(batch)) for batch in batches(list(payment_ids)))
@@ -150,7 +150,7 @@ def expire() -> None:
 
 
 def _expired() -> dict[Any, Any]:
-    """Return the condition for an expired row, by table."""
+    """Map each table to the condition that matches its expired rows."""
     moment = confirmed_now()
     is_in_doubt = (_HAS_ALARM | _IS_UNCHECKED) & (IncomingTransaction.created_at > moment - KEPT_IN_DOUBT_US)
     return {

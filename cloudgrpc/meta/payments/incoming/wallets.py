@@ -1,6 +1,6 @@
-"""Store the running balances of the operator's accounts. See `core.payments.incoming.balances`.
+"""Store the running balances of the admin's mobile money accounts. See `core.payments.incoming.balances`.
 
-Each function releases the transactions that have come to fit, and returns their keys.
+Each function releases the held transactions that are now consistent with the balance, and returns their keys.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.payments.incoming.balances import Step
 
-# The decoder is built on import, because msgspec can crash if two threads use a type for the first time at once.
+# Built at import time, because msgspec can crash if two threads first use a type concurrently.
 _DECODER = msgspec.json.Decoder(RunningBalance)
 
 
@@ -31,7 +31,7 @@ def add_step(sender: str, sim: str, step: Step) -> list[str]:
 
 
 def vouch_for(keys: Collection[str]) -> list[str]:
-    """Trust the balances in the SMS of these transactions."""
+    """Trust the balances reported in these transactions' SMS messages."""
     return [key for wallet in list(Wallet.select()) for key in _change(wallet, lambda one: one.vouch_for(keys))]
 
 

@@ -1,1 +1,1 @@
-"""Bring the incoming transactions and the claims together, and warn where they disagree."""
+"""Match incoming transactions against claims, and warn about discrepancies."""

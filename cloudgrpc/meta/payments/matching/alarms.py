@@ -1,4 +1,4 @@
-"""Warn the operator of confirmed payments whose money may be gone, and of a forwarder that has fallen silent."""
+"""Warn the admin when a confirmed payment's money may be missing or the SMS forwarder has gone silent."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def concerns() -> list[Concern]:
 
 
 def is_forwarder_silent() -> bool:
-    """Return whether a claim has waited for its SMS for a while, and no receipt at all has come since its order."""
+    """Return whether a claim's payment SMS is overdue and none at all has arrived since its order."""
     if not forwarder.stored().key_digest:
         return False
     receipts = [one for one in forwarder.last_deliveries() if one.outcome in {Outcome.RECEIPT, Outcome.UNKNOWN_LAYOUT}]
@@ -40,7 +40,10 @@ def is_forwarder_silent() -> bool:
 
 
 def dismiss(payment_id: str, visitor: Visitor, operator: str) -> None:
-    """End the alarm about a payment that the operator lets stand. Raises: PaymentUnknown, DriveRestored."""
+    """Dismiss the alarm for a payment that the admin decides to keep.
+
+    Raises: PaymentUnknown, DriveRestored.
+    """
     claims.lock_decisions()
     payment = payments.known(payment_id)
     alarmed = [one for one in transactions.select(IncomingTransaction.payment_id == payment_id) if one.alarm]

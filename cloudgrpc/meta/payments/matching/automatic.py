@@ -1,7 +1,8 @@
-"""Confirm the claims that a forwarded SMS pays exactly, if the operator has turned that on.
+"""Automatically confirm claims that exactly match a forwarded SMS, if the admin has enabled this.
 
-This happens in the transaction that completes the match: that of the claim, of the SMS, or of the confirmation after
-which the running balance fits again. So no crash leaves a match behind, and nothing has to poll.
+The confirmation happens in whichever database transaction completes the match: the one for the claim, for the SMS, or
+for the confirmation that makes the running balance consistent again. This way a crash can't leave a match unprocessed,
+and nothing has to poll.
 """
 
 from __future__ import annotations
@@ -26,24 +27,27 @@ if TYPE_CHECKING:
 
 
 def claim(record_claim: Callable[[], Payment]) -> Payment:
-    """Record a claim by a call of `claims.claim`, and confirm it if its SMS is already there."""
+    """Record a claim through a call to `claims.claim`, and confirm it if its SMS has already arrived."""
     payment = record_claim()
     confirm_matches([payment.transaction_key or ""])
     return payments.known(payment.payment_id)
 
 
 def confirm(confirmation: Confirmation, visitor: Visitor, operator: str) -> Payment:
-    """Confirm a payment for the operator, and then the claims whose SMS continue the balance of its SMS."""
+    """Confirm a payment for the admin, then any claims whose SMS balances follow on from its SMS."""
     payment = claims.confirm(confirmation, visitor, operator)
     for transaction in transactions.by_key([payment.transaction_key or ""]).values():
-        # She does not vouch for an SMS if she has found another amount than it reports.
+        # If the admin found a different amount from the one in the SMS, they aren't vouching for that SMS.
         if transaction.sender and int(transaction.amount or 0) == payment.received_amount:
             confirm_matches(wallets.vouch_for([transaction.transaction_key]))
     return payment
 
 
 def confirm_matches(keys: Collection[str]) -> None:
-    """Confirm the open claims of these transactions that pass every check. The caller holds the lock of the quotas."""
+    """Confirm each open claim for these transactions that passes every check.
+
+    The caller must hold the quota lock.
+    """
     settings = forwarder.stored()
     rules = settings.rules
     if not (keys and settings.key_digest and rules.confirms):
@@ -61,6 +65,6 @@ def confirm_matches(keys: Collection[str]) -> None:
         confirmation = Confirmation(
             payment.payment_id, payment.operator_reference, payment.amount_xaf, is_automatic=True
         )
-        # The claim of a removed account stays open, so that the operator sends its money back.
+        # A removed account's claim stays open so that the admin returns the money.
         with suppress(BuyerGone), DATABASE.atomic():
             claims.confirm(confirmation, visitor=None, operator="")

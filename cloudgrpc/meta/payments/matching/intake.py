@@ -1,4 +1,4 @@
-"""Take statements, pasted messages and forwarded SMS into the list of incoming transactions, each transaction once."""
+"""Import statements, pasted messages and forwarded SMS as incoming transactions, without duplicates."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 
 def import_entries(entries: Sequence[Entry], visitor: Visitor, operator: str) -> int:
-    """Keep what the operator has pasted or uploaded, and count the new transactions. Raises: DriveRestored."""
+    """Store the entries that the admin pasted or uploaded, and return the number of new transactions.
+
+    Raises: DriveRestored.
+    """
     report = reports.of_entries(entries, now(), Cluster.get().utc_offset_s)
     claims.lock_decisions()
     known = _store(report)
@@ -50,7 +53,7 @@ def import_entries(entries: Sequence[Entry], visitor: Visitor, operator: str) ->
 
 
 def deliver(key: str, envelope: Envelope, entry: Entry) -> None:
-    """Keep what a forwarded SMS says about money, and confirm the claims that it settles.
+    """Store the financial details from a forwarded SMS, and confirm the claims that it settles.
 
     Raises: ForwarderKeyWrong, TooManyDeliveries, DriveRestored.
     """
@@ -71,7 +74,7 @@ def deliver(key: str, envelope: Envelope, entry: Entry) -> None:
     known = _store(Report(receipts, report.reversals))
     forwarder.note_delivery(_outcome(receipts), envelope.sender)
 
-    # A second SMS with a known ID must not bring another balance, for which the operator would then vouch.
+    # A second SMS with a known ID must not introduce a different balance, which the admin would then be vouching for.
     is_repeated = any(one.sender for one in known.values())
     step = balances.step_of(entry, sent_at)
     if step and not is_repeated:
@@ -79,8 +82,8 @@ def deliver(key: str, envelope: Envelope, entry: Entry) -> None:
 
 
 def _as_forwarded(receipt: Transaction, envelope: Envelope, entry: Entry, sent_at: int) -> Transaction:
-    """Return a receipt with its sender. It is held until its balance fits."""
-    # A date that lies ahead would keep a forged SMS out of the period of every statement.
+    """Return the transaction with its SMS sender set, on hold until its balance is consistent."""
+    # A future date would keep a forged SMS outside the period covered by any statement.
     is_dated = receipt.occurred_at is not None and receipt.occurred_at < sent_at + DAY_US
     return replace(
         receipt,
@@ -97,7 +100,7 @@ def _outcome(receipts: list[Transaction]) -> Outcome:
 
 
 def _store(report: Report) -> dict[str, Transaction]:
-    """Merge a report into the list, and return its transactions that were known, as they were before."""
+    """Merge a report into the stored transactions, and return the prior state of any already stored."""
     known = transactions.by_key(one.transaction_key for one in report.transactions)
     users = transactions.users_of({key for one in report.transactions for key in (one.transaction_key, one.other_key)})
     erased_ids = transactions.of_removed_buyers(users.values())

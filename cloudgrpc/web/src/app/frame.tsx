@@ -1,4 +1,4 @@
-/** What surrounds every page: top bar, places, storage, notes, toasts and dialogs. */
+/** The layout around every page: top bar, navigation, storage usage, banners, toasts and dialogs. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { isOnline, isReadOnly } from "../lib/api.ts";
@@ -56,7 +56,11 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
   );
 }
 
-/** Begin a new page at its heading once that has loaded, also for a screen reader. Return how to stop waiting. */
+/**
+ * Focus a new page's heading once it has loaded, so that screen readers start there too.
+ *
+ * Returns a function that cancels the wait.
+ */
 function focusHeading(): () => void {
   const before = document.activeElement;
   const look = () => {
@@ -115,7 +119,7 @@ function TopBar(): JSX.Element {
 
 function Places(): JSX.Element {
   return (
-    // Translators: This names the main menu for screen readers.
+    // Translators: The screen reader label for the main menu.
     <nav class="places" aria-label={t("Main menu")}>
       <ul>
         <li class="add">
@@ -137,7 +141,7 @@ function Places(): JSX.Element {
   );
 }
 
-/** Looks like the other places, so it is a link that acts as a button. */
+/** A link that behaves as a button, so that it looks like the other navigation items. */
 function AddButton(): JSX.Element {
   const pressed = (event: TargetedKeyboardEvent<HTMLAnchorElement>) => {
     if (event.key !== " ") return;

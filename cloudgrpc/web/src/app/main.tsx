@@ -1,4 +1,4 @@
-/** The start of the drive's page. routes.tsx lists its views. */
+/** The web app's entry point. The views are listed in routes.tsx. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
 import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
@@ -18,7 +18,7 @@ import { Frame } from "./frame.tsx";
 import { currentRoute, ROUTES } from "./routes.tsx";
 
 const LOOK_AGAIN_MS = 5000;
-const INSTALL_MS = 2000; // the first view has the line to itself
+const INSTALL_MS = 2000; // so the first view doesn't compete for bandwidth
 
 function App(): JSX.Element {
   const Page = currentRoute().view;
@@ -30,14 +30,14 @@ function App(): JSX.Element {
   );
 }
 
-/** Read again who is signed in: another tab may have changed that. */
+/** Check again who is signed in, since another tab may have switched accounts. */
 async function look(): Promise<void> {
   const before = account.value?.userId;
   await refreshAccount();
   if (before && before !== account.value?.userId) return location.reload();
   if (!before) {
     resumeBackup();
-    // As an effect, this runs again when the language changes.
+    // Use an effect so that this runs again when the language changes.
     setTimeout(() => effect(() => installPage(Object.keys(ROUTES))), INSTALL_MS);
   }
   if (!account.value?.closesAt) await Promise.all([refreshStorage(), refreshSelling()]);

@@ -1,4 +1,4 @@
-/** The views of the drive, by the first part of their address. */
+/** The web app's views, keyed by the first segment of the URL path. */
 import type { JSX } from "preact";
 import { type Message, msg } from "../lib/language.ts";
 import { address } from "../lib/router.ts";
@@ -10,11 +10,11 @@ import { chooseFiles } from "../features/transfers/index.ts";
 interface Route {
   title: Message;
   view: () => JSX.Element;
-  /** With an icon, the view has a link in the navigation, in the order of the table. */
+  /** The navigation icon. Views that have an icon appear in the navigation, in the order of `ROUTES`. */
   icon?: string;
-  /** A phone has no tab for it. */
+  /** Whether the view is left out of the tab bar on phones. */
   isRailOnly?: boolean;
-  /** What surrounds the view instead of the top bar and the navigation. */
+  /** The layout to use instead of the usual top bar and navigation. */
   frame?: "purchase" | "none";
 }
 

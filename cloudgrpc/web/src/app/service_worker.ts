@@ -1,7 +1,8 @@
 /**
- * The service worker: it starts the page without a connection, and receives what other apps share.
+ * The service worker, which lets the web app start offline and receives files shared by other apps.
  *
- * It answers only for the page's own views and files. Calls, downloads, public links, WebDAV and the console pass it by.
+ * It only handles the web app's own views and assets. API calls, downloads, public links, WebDAV and the admin console
+ * bypass it.
  */
 import { CACHED, DOWNLOAD } from "../lib/addresses.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
@@ -20,11 +21,12 @@ const worker = globalThis as unknown as {
 
 const OPTIONS = new URLSearchParams(location.search);
 
-// The page names the files of its language, and registers this script again when they change.
+// The translation files for the current language. The web app passes them in the URL, and re-registers this script when
+// they change.
 const MESSAGES = OPTIONS.get("messages")?.match(/messages-[\w-]+\.js\?v=\w+/g) ?? [];
 
-// The gateway adds the digest of each file to its address. So this script changes with every release, and the browser
-// installs it again.
+// The gateway adds each file's digest to its URL. As a result, this script changes with every release and the browser
+// reinstalls it.
 const APP = "/static/app.js";
 const FILES = [
   APP,
@@ -42,7 +44,7 @@ const FILES = [
 const PREFIX = "page ";
 const CACHE = PREFIX + [...FILES, "/static/index.html"].map((address) => address.slice(-8)).join("");
 const PLACES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
-const PATIENCE_MS = 6000; // for a line that is there but carries nothing, as when prepaid data has run out
+const PATIENCE_MS = 6000; // for connections that are up but stalled, e.g. when prepaid data runs out
 
 worker.addEventListener("install", (event) => event.waitUntil(install()));
 worker.addEventListener("activate", (event) => event.waitUntil(forgetOtherReleases()));
@@ -75,13 +77,13 @@ function answerTo(request: Request): Promise<Response> | undefined {
   if (search.endsWith(CACHED)) return picture(pathname + search.slice(0, -CACHED.length));
   const file = FILES.find((address) => search ? address === pathname + search : address.startsWith(`${pathname}?`));
   if (!file) return;
-  // An address with a digest never changes its content. One without may have, in a new release.
+  // A URL with a digest always has the same content. Without a digest, the content may have changed in a new release.
   return search
     ? cached(file).then((kept) => kept ?? fetch(request))
     : fetch(request).catch(async () => await cached(file) ?? Response.error());
 }
 
-/** Return the gateway's page, so that a new release shows at once, or else the one that is kept. */
+/** Fetch the page from the gateway so that a new release appears immediately, falling back to the cache. */
 async function page(request: Request): Promise<Response> {
   const fresh = fetch(request);
   const late = new Promise<undefined>((resolve) => setTimeout(resolve, PATIENCE_MS));
@@ -89,7 +91,7 @@ async function page(request: Request): Promise<Response> {
   return answer && answer.status < 500 ? answer : await cached("/") ?? fresh;
 }
 
-/** The browser keeps the pictures that it has shown, but would ask the gateway before it shows them again. */
+/** Fetch an image from the browser's cache if possible, without the usual revalidation with the gateway. */
 function picture(address: string): Promise<Response> {
   return fetch(address, { cache: "force-cache" });
 }
@@ -98,7 +100,7 @@ function cached(address: string): Promise<Response | undefined> {
   return caches.match(address, { cacheName: CACHE, ignoreVary: true });
 }
 
-/** Keep shared files for the page. It asks before it sends them, because any site can post this form. */
+/** Store shared files for the web app. It asks before uploading them, because any site can post this form. */
 async function receive(request: Request): Promise<Response> {
   const form = await request.formData().catch(() => undefined);
   const files = form?.getAll("files").filter((each) => each instanceof File) ?? [];

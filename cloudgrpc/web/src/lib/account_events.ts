@@ -1,4 +1,7 @@
-/** The events of an account as short sentences for its owner. The console uses their translations, too. */
+/**
+ * Short descriptions of account events, written for the account's owner. The admin console also uses their
+ * translations.
+ */
 import { worded } from "./catalogue.ts";
 import { type Message, msg, textOf } from "./language.ts";
 import type { AccountEvents, Coded } from "./rpc_types.ts";
@@ -83,7 +86,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "versions.ended/full": msg("Oldest version of {path} deleted because storage was full"),
 };
 
-/** Return undefined for an event that is newer than the page, or too old to have all its facts. */
+/** Describe an event. Returns undefined if it's newer than the web app, or too old to have all its facts. */
 export function accountEventText(coded: Coded): string | undefined {
   const message = EVENTS[coded.code as keyof AccountEvents];
   const facts = JSON.parse(coded.facts || "{}");

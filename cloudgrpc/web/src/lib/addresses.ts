@@ -1,7 +1,7 @@
-/** Addresses that both the page and its service worker must understand. */
+/** URL patterns shared by the web app and its service worker. */
 
-/** The gateway takes this for the address of a file's bytes, but a folder may have such a name, too. */
+/** Paths that the gateway treats as file downloads. A folder's path can also match this pattern. */
 export const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
 
-/** Ends the address of a picture that the service worker may take from the browser's cache without asking. */
+/** The suffix for an image URL that the service worker may serve from the browser cache without revalidating. */
 export const CACHED = "&cached";

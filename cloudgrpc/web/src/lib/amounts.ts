@@ -1,9 +1,15 @@
-/** Read an amount of money that a person has typed. `amounts.typed` of the gateway follows the same rules. */
+/** Parse an amount of money typed by the user. The gateway's `amounts.typed` follows the same rules. */
 
-/** A whole number has no separators, or groups of three digits. India's groups have two, except for the last. */
+/**
+ * A whole number, either without separators or in groups of three digits. In India, all groups but the last have two.
+ */
 const WHOLE = /^(\d+|[1-9]\d{0,2}([ ',.])(\d{2,3}\2)*\d{3})$/;
 
-/** Return undefined unless the text has one meaning: "2.000" is 2000 francs, but could be 2 or 2000 cedis. */
+/**
+ * Parse an amount, or return undefined if it's invalid or ambiguous.
+ *
+ * For example, "2.000" is 2000 in francs, but could be 2 or 2000 in cedis.
+ */
 export function typedAmount(text: string, currency = "XAF"): number | undefined {
   const digits = text.trim().replace(/\s/g, " ").replace(/’/g, "'");
   const format = new Intl.NumberFormat("en", { style: "currency", currency: currency || "XAF" });

@@ -1,4 +1,4 @@
-/** Calls to the gateway: every unary RPC as POST /api/Service/Method with JSON. */
+/** The gateway API client. Every unary RPC is a JSON request to POST /api/Service/Method. */
 import { signal } from "@preact/signals";
 import { loadMessages } from "./language.ts";
 import { type Answers, type Method, READS, type Requests } from "./rpc_types.ts";
@@ -6,7 +6,7 @@ import { type Answers, type Method, READS, type Requests } from "./rpc_types.ts"
 export type { Answers, Method, Requests };
 export type ErrorFacts = Record<string, string | number | boolean>;
 
-/** A failed call. `code` is the stable code of cloudgrpc/errors/, `message` its English sentence. */
+/** A failed request. `code` is the stable error code from cloudgrpc/errors/, and `message` is its English message. */
 export class ApiError extends Error {
   constructor(
     readonly code: string,
@@ -24,15 +24,15 @@ export function isError(error: unknown, code: string): boolean {
   return error instanceof ApiError && error.code === code;
 }
 
-/** Whether the gateway answered last time. */
+/** Whether the gateway responded to the last request. */
 export const isOnline = signal(true);
-/** Whether the gateway refuses changes for now. */
+/** Whether the gateway is currently rejecting changes. */
 export const isReadOnly = signal(false);
 
 const LOST = "The server did not answer. Your files are unharmed.";
 const RETRIES_MS = [300, 1000, 3000];
 
-/** Call the gateway. Reads are repeated after a lost line. After the end of a session, the person signs in first. */
+/** Call an RPC. Reads are retried on connection errors. If the session has ended, the user signs in first. */
 export function call<M extends Method>(
   method: M,
   request: Requests[M],
@@ -42,7 +42,7 @@ export function call<M extends Method>(
   return answerOf(() => send(`/api/${method}`, options), isPatient && READS.includes(method));
 }
 
-/** Send a request and return the JSON of its answer. A repeatable one is sent again after a lost line. */
+/** Send a request and return its JSON response. If `isRepeatable` is set, retry on connection errors. */
 export async function answerOf<T>(request: () => Promise<Response>, isRepeatable: boolean): Promise<T> {
   for (let tries = 0;; tries++) {
     try {
@@ -55,7 +55,7 @@ export async function answerOf<T>(request: () => Promise<Response>, isRepeatable
   }
 }
 
-/** Read a list page by page. */
+/** Iterate over the pages of a paginated list. */
 export async function* pages<T extends { nextPageToken?: string }>(
   read: (pageToken: string) => Promise<T>,
 ): AsyncGenerator<T> {
@@ -67,7 +67,7 @@ export async function* pages<T extends { nextPageToken?: string }>(
   }
 }
 
-/** `fetch` for everything that the gateway answers: raises ApiError, waits out overload, and renews an ended session. */
+/** Wrap `fetch` for all gateway requests: throw ApiError, retry on overload, and renew an ended session. */
 export async function send(url: string, options: RequestInit = {}): Promise<Response> {
   for (let tries = 1;; tries++) {
     const answer = await reach(url, options);
@@ -82,7 +82,7 @@ export async function send(url: string, options: RequestInit = {}): Promise<Resp
 const OVERLOAD_TRIES = 10;
 const PROBE_MS = 3000;
 
-/** Notice when the line is lost and when it is back, also while nobody calls. */
+/** Detect when the connection drops and comes back, even when no requests are being made. */
 export function watchConnection(): void {
   addEventListener("offline", () => isOnline.value = false);
   const probe = () =>
@@ -107,23 +107,23 @@ export function lostLine(): ApiError {
   return new ApiError("gateway_unreachable", LOST, {}, 0, true);
 }
 
-/** Return the JSON of an answer. The line may break within it, too. */
+/** Return a response's JSON body. The connection can also drop while the body is being read. */
 export function bodyOf<T>(answer: Response): Promise<T> {
   return answer.json().catch(() => Promise.reject(lostLine()));
 }
 
-/** Return the bytes that the gateway sends for an address. */
+/** Fetch a URL from the gateway as bytes. */
 export async function bytesAt(url: string, options: RequestInit = {}): Promise<Uint8Array<ArrayBuffer>> {
   const answer = await send(url, options);
   return answer.arrayBuffer().then((buffer) => new Uint8Array(buffer), () => Promise.reject(lostLine()));
 }
 
-/** A proxy answers in the place of a gateway that is gone. The gateway's own errors are JSON. */
+/** Check whether a proxy responded because the gateway is down. The gateway's own errors are JSON. */
 function isOfProxy({ status, headers }: Response): boolean {
   return status >= 502 && headers.get("Content-Type") !== "application/json";
 }
 
-/** Return the error that an answer with a bad status describes. */
+/** Convert an error response to an `ApiError`. */
 export async function errorOf(answer: Response): Promise<ApiError> {
   const body = await answer.json().catch(() => ({}));
   if (body.error === "drive_restored" || body.error === "drive_moving") isReadOnly.value = true;
@@ -141,12 +141,12 @@ export async function errorOf(answer: Response): Promise<ApiError> {
 let asked: Promise<void> | undefined;
 let ask: () => Promise<void> = () => Promise.reject(new ApiError("session_ended", "Your session has ended."));
 
-/** Tell this module how to ask for a new sign-in. */
+/** Set the function that prompts the user to sign in again. */
 export function askForSignInBy(way: () => Promise<void>): void {
   ask = way;
 }
 
-/** Let the person sign in over the page, once for all calls that wait for it. */
+/** Prompt the user to sign in without leaving the page. All waiting requests share one prompt. */
 export function signInAgain(): Promise<void> {
   asked ??= ask().finally(() => asked = undefined);
   return asked;

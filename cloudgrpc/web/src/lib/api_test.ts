@@ -1,7 +1,7 @@
 import { call } from "./api.ts";
 import { assertEquals } from "./testing.ts";
 
-/** Return how often a call is sent if the line loses its first answer. */
+/** Return how many times a request is sent when its first response is lost. */
 async function sendings(calling: () => Promise<unknown>): Promise<number> {
   const real = globalThis.fetch;
   let count = 0;

@@ -1,11 +1,11 @@
-/** Load the bundles that few visits need. scripts/page.py lists them. */
+/** Load rarely needed bundles on demand. They're listed in scripts/page.py. */
 
 const failures: Record<string, number> = {};
 
-/** `Module`: the type of the bundle's source. */
+/** Import a bundle. `Module` is the type of its source module. */
 export function loadBundle<Module>(name: string): Promise<Module> {
   const address = new URL(`/static/${name}`, location.href);
-  // Chrome remembers that an address failed, so each new try needs another one.
+  // Chrome caches a failed import, so each retry needs a different URL.
   if (failures[name]) address.searchParams.set("try", String(failures[name]));
   return import(address.href).catch((error) => {
     failures[name] = (failures[name] ?? 0) + 1;

@@ -1,13 +1,15 @@
-/** Put the server's codes and facts into the person's language. cloudgrpc/catalogue.py explains the templates. */
+/**
+ * Translate the server's codes and facts into the user's language. See cloudgrpc/catalogue.py for the template syntax.
+ */
 import { day, duration, listed, moment, money, size } from "./format.ts";
 import { fill, translationOf } from "./language.ts";
 import type { Coded } from "./rpc_types.ts";
 
-/** The server's catalogues, under the names that scripts/page_translations.py gives them. */
+/** The server's catalogues, as named in scripts/page_translations.py. */
 type Catalogue = "error" | "fault" | "concern" | "problem" | "event" | "payment";
 type EntryFacts = Record<string, unknown>;
 
-/** The catalogues of those facts that are entries themselves. */
+/** For each catalogue, where to look up facts that are themselves catalogue entries. */
 const NESTED: Partial<Record<Catalogue, Catalogue[]>> = {
   error: ["fault"],
   concern: ["problem"],
@@ -29,7 +31,7 @@ const FORMATS: Record<string, (fact: never, facts: EntryFacts) => string> = {
   date: (text: string) => day(`${text}T12:00`),
 };
 
-/** Return the translation of an entry's words or hint. Without one, the caller shows the server's English. */
+/** Translate an entry's message or hint. If there's no translation, the caller shows the server's English. */
 export function say(
   catalogue: Catalogue,
   coded: Coded | undefined,
@@ -41,20 +43,20 @@ export function say(
   return template && worded(template, facts);
 }
 
-/** Put facts into a template. Return undefined if one is missing, as in the events of older releases. */
+/** Fill a template with facts. Returns undefined if a fact is missing, as in events from older releases. */
 export function worded(template: string, facts: EntryFacts): string | undefined {
   const applies = (part: string) => placesOf(part).every(([name, form]) => holds(facts[name], form));
   const text = template.replace(OPTIONAL_PART, (_, part) => applies(part) ? part : "");
   if (!placesOf(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
 
-  // The facts go in last and in one pass, so what a person typed is never read as a placeholder.
+  // Insert the facts last and in a single pass, so that user input is never treated as a placeholder.
   return text.replace(PLACE, (_, name, form = "") => {
     if (CONDITION.test(form)) return "";
     return FORMATS[form]?.(facts[name] as never, facts) ?? fill(`{${name}}`, facts);
   });
 }
 
-/** Return whether a placeholder lets its optional part appear. */
+/** Check whether a placeholder's condition allows its optional part to be shown. */
 function holds(fact: unknown, form = ""): boolean {
   if (form.startsWith("=")) return String(fact) === form.slice(1);
   const isEmpty = Array.isArray(fact) ? !fact.length : !fact;

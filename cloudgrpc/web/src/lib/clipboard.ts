@@ -1,12 +1,12 @@
-/** Copy a text, also on plain HTTP, where browsers have no clipboard but the old command. */
+/** Copy text to the clipboard, even over plain HTTP, where browsers only offer the legacy copy command. */
 
-/** Return whether the browser allowed it. */
+/** Copy text, and return whether the browser allowed it. */
 export function copyText(text: string): Promise<boolean> {
   if (!navigator.clipboard) return Promise.resolve(copyByCommand(text));
   return navigator.clipboard.writeText(text).then(() => true, () => false);
 }
 
-/** The command copies a selection. An open dialog lets nothing outside it be selected. */
+/** Copy text by selecting it in a hidden field. If a dialog is open, nothing outside it can be selected. */
 function copyByCommand(text: string): boolean {
   const focused = document.activeElement as HTMLElement | null;
   const field = Object.assign(document.createElement("textarea"), { value: text, readOnly: true });

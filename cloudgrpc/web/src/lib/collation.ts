@@ -1,6 +1,7 @@
 /**
- * Compare names as people do: in a search, and in the natural order of a list.
- * This is a translation of cloudgrpc/text/collation.py, which explains the rules. A test compares the two.
+ * Compare names the way people expect, for searching and for natural sort order.
+ *
+ * This is a port of cloudgrpc/text/collation.py, which explains the rules. A test checks that the two agree.
  */
 
 const ALIKE: Record<string, string> = {
@@ -29,20 +30,20 @@ const IGNORED =
   /[\u0300-\u036f\xad\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u061c\u0640\u064b-\u065f\u0670\u1dc0-\u1dff\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufe00-\ufe0f\ufeff]/g;
 const SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$";
 
-/** Return one form for texts that differ only in case, accents, ligatures, or kinds of spaces and apostrophes. */
+/** Normalise text to ignore differences in case, accents, ligatures, and types of space and apostrophe. */
 export function fold(text: string): string {
   return text.replace(/´/g, "'").replace(/\ufdfa/g, "\u0635\u0644\u0639\u0645").normalize("NFKD").toLowerCase()
     .replace(/[^ -_a-~]/g, (letter) => PLAIN.get(letter) ?? letter).replace(IGNORED, "").normalize();
 }
 
-/** Return a comparison of names in their natural order. It remembers the keys, so make one for each list. */
+/** Return a comparator for natural sort order. It caches sort keys, so create a new one for each list. */
 export function naturalOrder(): (one: string, other: string) => number {
   const keys = new Map<string, string>();
   const keyOf = (name: string) => keys.get(name) ?? keys.set(name, sortKey(name)).get(name)!;
   return (one, other) => one === other ? 0 : keyOf(one) < keyOf(other) ? -1 : 1;
 }
 
-/** Return the items in the natural order of their names, folders first. */
+/** Return the items sorted naturally by name, with folders first. */
 export function byName<T>(items: readonly T[], nameOf: (item: T) => string | undefined): T[] {
   const compare = naturalOrder();
   const rank = (item: T) => (item as { isFolder?: boolean }).isFolder ? 0 : 1;
@@ -51,7 +52,7 @@ export function byName<T>(items: readonly T[], nameOf: (item: T) => string | und
 
 function sortKey(name: string): string {
   const key = `${fold(name).replace(/\d+|[^\p{L}\p{M}\p{N}]/gu, ranked)} ${name.normalize()}`;
-  return key.replace(/[\ud800-\udbff]/g, "\uffff$&"); // scripts compare UTF-16, and the server code points
+  return key.replace(/[\ud800-\udbff]/g, "\uffff$&"); // JS compares UTF-16 units; the server, code points
 }
 
 function ranked(text: string): string {

@@ -1,30 +1,30 @@
-/** Records that this browser keeps in IndexedDB. Each has a field `key`. */
+/** The IndexedDB stores in this browser. Every record has a `key` field. */
 
-/** Do something in one transaction. Returns undefined if it fails: private windows may have no storage at all. */
+/** Run `work` in one transaction. Returns undefined on failure, since private windows may have no storage at all. */
 export type InStore = <T>(
   mode: IDBTransactionMode,
   work: (store: IDBObjectStore) => IDBRequest<T> | void,
 ) => Promise<T | undefined>;
 
-/** The uploads that continue when the same files are given again. */
+/** Uploads that can resume when the same files are added again. */
 export const inUploads = storeIn("cloudgrpc", "uploads");
-/** The files that wait for their backup. */
+/** Files waiting to be backed up. */
 export const inKeptFiles = storeIn("cloudgrpc-backup", "files");
-/** The folders that are backed up, each with the files that it had at its last backup. */
+/** Backed-up folders, each with the files it contained at its last backup. */
 export const inBackupFolders = storeIn("cloudgrpc-backup-folder", "folder");
-/** The photos of this device that the person does not want. The key is a photo's mark. */
+/** Photos on this device that the user doesn't want, keyed by the photo's `mark`. */
 export const inUnwantedPhotos = storeIn("cloudgrpc-unwanted", "photos");
-/** The edited texts that are not saved yet. */
+/** Unsaved text edits. */
 export const inDrafts = storeIn("cloudgrpc-drafts", "drafts");
-/** The requests for thumbnails whose responses the browser's own cache may have. */
+/** Thumbnail requests whose responses may be in the browser's HTTP cache. */
 export const inThumbnailBatches = storeIn("cloudgrpc-thumbnails", "batches");
 
 export interface KeptFile {
   key: string;
   file: File;
-  /** Its name, with the folders in which it was chosen. */
+  /** The file's path, including the folders it was chosen with. */
   path: string;
-  /** False for what another app has shared, until the person agrees to send it. */
+  /** False for a file shared from another app, until the user agrees to upload it. */
   isConfirmed: boolean;
 }
 

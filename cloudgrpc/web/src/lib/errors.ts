@@ -1,4 +1,4 @@
-/** Errors as sentences for people. */
+/** User-facing error messages. */
 import { ApiError, type ErrorFacts } from "./api.ts";
 import { say } from "./catalogue.ts";
 import { duration } from "./format.ts";
@@ -6,7 +6,7 @@ import { type Message, msg, plural, t, translate } from "./language.ts";
 import { withoutMarks } from "./marks.ts";
 import type { Coded, FieldFaults } from "./rpc_types.ts";
 
-/** Errors that the page says in simpler words than the server, which also speaks to programs. */
+/** Simpler wording for some errors, since the server's messages are also meant for programs. */
 const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   code_wrong: ({ left }) =>
     t(plural("Incorrect code. You have {n} attempt left.", "Incorrect code. You have {n} attempts left."), {
@@ -36,18 +36,18 @@ const PLAIN_FAULTS: Partial<Record<keyof FieldFaults, Message>> = {
   name_unusable: msg("This name isn't allowed."),
 };
 
-/** Return whether the gateway itself has sent this error. */
+/** Check whether an error came from the gateway itself. */
 export function isGatewayError(error: unknown): error is ApiError {
   return error instanceof ApiError && !error.isOffline;
 }
 
-/** Return a clear sentence in the person's language about any error. */
+/** Return a clear message for any error, in the user's language. */
 export function errorText(error: unknown): string {
   if (!isGatewayError(error)) return t("The server didn't respond. Your files are safe.");
   return knownErrorText(error) ?? t("The server rejected the request ({code}).", { code: error.code });
 }
 
-/** Return undefined if the page has no words for the error. */
+/** Return the message for an error, or undefined if the web app has none. */
 export function knownErrorText({ code, facts, message }: ApiError): string | undefined {
   const fault = facts.field === "full_name" ? "name_unusable" : codedFact(facts, "reason")?.code ?? "";
   const plain = PLAIN_FAULTS[fault as keyof FieldFaults];

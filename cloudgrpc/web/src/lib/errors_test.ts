@@ -3,7 +3,7 @@ import { errorText } from "./errors.ts";
 import { language, translations } from "./language.ts";
 import { assertEquals } from "./testing.ts";
 
-// These are the modules that scripts/page.py has built.
+// These modules are built by scripts/page.py.
 const first = await import(`../../static/messages-fr-first.js`);
 const errors = await import(`../../static/messages-fr-errors.js`);
 

@@ -1,4 +1,4 @@
-/** Sizes, dates and durations as the person's language writes them. */
+/** Format sizes, dates and durations in the user's language. */
 import { ENGLISH, inContext, language, type Message, t, translate } from "./language.ts";
 
 const UNITS = [
@@ -12,7 +12,7 @@ const UNITS = [
 const CFA_FRANCS: Record<string, Message> = { XAF: inContext("currency", "XAF"), XOF: inContext("currency", "XOF") };
 const DAY_MS = 86_400_000;
 
-/** 1.84 GB, 48.5 KB. The same rule as `round_size` in core/units.py, where it's explained. */
+/** Format a size, such as "1.84 GB" or "48.5 KB". See `round_size` in core/units.py for the rounding rule. */
 export function size(bytes: number | string | undefined): string {
   const value = Number(bytes ?? 0);
   const roundTo = (unit: number) => {
@@ -26,26 +26,30 @@ export function size(bytes: number | string | undefined): string {
   return `${format.format(Math.sign(value) * roundTo(unit))}\u00a0${translate(UNITS[unit])}`;
 }
 
-/** 1,500 KES, or a fee of 0.20 XAF. Payments and gateways from before 0.5.0 name no currency, and mean XAF. */
+/**
+ * Format an amount, such as "1,500 KES" or a fee of "0.20 XAF".
+ *
+ * Payments and gateways from before 0.5.0 have no currency, which means XAF.
+ */
 export function money(amount: number | string | undefined, currency: string | undefined): string {
   const value = Number(amount ?? 0);
   const digits = value.toLocaleString(language.value, { minimumFractionDigits: Number.isInteger(value) ? 0 : 2 });
   return `${digits}\u00a0${currencyName(currency)}`;
 }
 
-/** Return a currency's code, or the name that the language has for either CFA franc. */
+/** Return a currency's code, or the localised name for either CFA franc. */
 export function currencyName(currency = "XAF"): string {
   return CFA_FRANCS[currency] ? translate(CFA_FRANCS[currency]) : currency;
 }
 
-/** How long a tier lasts: for ever, 1 month, 1 year, 90 days. */
+/** Format how long a tier lasts, such as "forever", "1 month", "1 year" or "90 days". */
 export function lasting(days = 0): string {
   if (!days) return t("forever");
   const unit = days === 30 ? "month" : days === 365 ? "year" : "day";
   return (unit === "day" ? days : 1).toLocaleString(language.value, { style: "unit", unit, unitDisplay: "long" });
 }
 
-/** "Today 14:20", "11 Dec", or with the year if it is another one. */
+/** Format a date as "Today 14:20" or "11 Dec", adding the year if it isn't the current one. */
 export function when(date: Date | string | undefined, now = new Date()): string {
   const day = new Date(date ?? "");
   if (isNaN(day.getTime())) return "";
@@ -57,27 +61,27 @@ export function when(date: Date | string | undefined, now = new Date()): string 
   });
 }
 
-/** "Today 14:20", "11 Dec 19:40" */
+/** Format a date and time as "Today 14:20" or "11 Dec 19:40". */
 export function moment(date: Date): string {
   return date.toDateString() === new Date().toDateString() ? when(date) : `${when(date)} ${time(date)}`;
 }
 
-/** "11 December 2026": where a date is a promise. */
+/** Format a date in full, such as "11 December 2026". Use this for dates that we promise to the user. */
 export function day(date: Date | string): string {
   return written(new Date(date), { day: "numeric", month: "long", year: "numeric" });
 }
 
-/** Return a moment as the value of an input of the type datetime-local. */
+/** Format a timestamp as the value of a datetime-local input. */
 export function localInput(ms: number): string {
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
-/** 14:20 */
+/** Format a time, such as "14:20". */
 export function time(date: Date): string {
   return written(date, { hour: "2-digit", minute: "2-digit" });
 }
 
-/** Write a date in the person's language. */
+/** Format a date in the user's language. */
 export function written(date: Date, options: Intl.DateTimeFormatOptions): string {
   return dateFormat(options).format(date);
 }
@@ -86,26 +90,30 @@ export function dateFormat(options: Intl.DateTimeFormatOptions): Intl.DateTimeFo
   return once(options, () => new Intl.DateTimeFormat(locale(), options));
 }
 
-/** "a, b and c" */
+/** Format a list, such as "a, b and c". */
 export function listed(items: string[]): string {
   return new Intl.ListFormat(locale()).format(items);
 }
 
-/** British English puts the day before the month, and counts 24 hours. */
+/** Return the locale. English uses en-GB, which puts the day before the month and has a 24-hour clock. */
 function locale(): string {
   return language.value === ENGLISH ? "en-GB" : language.value;
 }
 
 const formats = new Map<string, unknown>();
 
-/** Creating a format takes much longer than using it, and a list that scrolls uses hundreds a second. */
+/**
+ * Return a cached formatter.
+ *
+ * Creating a formatter is much slower than using one, and a scrolling list formats hundreds of values a second.
+ */
 function once<T>(options: unknown, create: () => T): T {
   const key = language.value + JSON.stringify(options);
   if (!formats.has(key)) formats.set(key, create());
   return formats.get(key) as T;
 }
 
-/** Whole days until a date, at least 0. */
+/** Return the number of whole days until a date, or 0 if it has passed. */
 export function daysLeft(date: string | undefined, now: number): number {
   return Math.max(0, Math.ceil((Date.parse(date ?? "") - now) / DAY_MS)) || 0;
 }
@@ -114,14 +122,14 @@ export function daysBetween(from: string | undefined, to: string | undefined): n
   return Math.round((Date.parse(to ?? "") - Date.parse(from ?? "")) / DAY_MS) || 0;
 }
 
-/** 0:24 below an hour, otherwise 1:02:09. */
+/** Format a countdown as "0:24" if it's under an hour, or as "1:02:09" otherwise. */
 export function countdown(seconds: number): string {
   const left = Math.max(0, Math.ceil(seconds));
   const [h, m, s] = [Math.floor(left / 3600), Math.floor(left / 60) % 60, left % 60];
   return h ? `${h}:${two(m)}:${two(s)}` : `${m}:${two(s)}`;
 }
 
-/** About how long: 40 s, 6 min, 3 h. */
+/** Format an approximate duration, such as "40 s", "6 min" or "3 h". */
 export function duration(seconds: number): string {
   const [value, unit] = seconds < 60
     ? [seconds, "second"]

@@ -1,7 +1,11 @@
-/** The fragment of the address, in which invitations and gifts carry their secrets. */
+/** The URL fragment, which carries the secret in invitation and gift links. */
 import { useEffect, useState } from "preact/hooks";
 
-/** Return the fragment without its "#". Another link that is opened in this tab changes only the fragment. */
+/**
+ * Return the fragment without its "#", and update when it changes.
+ *
+ * Opening another link in the same tab changes only the fragment.
+ */
 export function useFragment(): string {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {

@@ -1,9 +1,9 @@
-/** Names that are not taken, as the server makes them. */
+/** Generate unused file names in the same way as the server. */
 
 const NAME_BYTES = 255;
-const ENDING_LETTERS = 16; // a longer part after the last dot is not an ending
+const ENDING_LETTERS = 16; // a longer suffix after the last dot isn't an extension
 
-/** Return the name with a number before its ending, as in "Notes (2).md". */
+/** Add a number before the file extension, as in "Notes (2).md". */
 export function numbered(name: string, number: number): string {
   const dot = name.lastIndexOf(".");
   const hasEnding = dot > 0 && name.length - dot - 1 <= ENDING_LETTERS;
@@ -13,12 +13,12 @@ export function numbered(name: string, number: number): string {
   return letters.join("") + tail;
 }
 
-/** Return what the name begins with whatever its number, to look up the numbers that are taken. */
+/** Return the prefix shared by all numbered versions of a name, for looking up which numbers are taken. */
 export function beforeNumber(name: string): string {
   return numbered(name, 2).replace(/2\)[^)]*$/, "");
 }
 
-/** Return the name itself, or with the lowest number that is free. */
+/** Return the name unchanged if it's free, or with the lowest unused number. */
 export function freeName(name: string, taken: Iterable<string>): string {
   const known = new Set([...taken].map(compared));
   let free = name;
@@ -26,7 +26,7 @@ export function freeName(name: string, taken: Iterable<string>): string {
   return free;
 }
 
-/** Systems write letters such as "é" in two ways. Both mean the same name. */
+/** Normalise a name for comparison. Systems encode letters such as "é" in two ways, but it's the same name. */
 export function compared(name: string): string {
   return name.normalize("NFC");
 }

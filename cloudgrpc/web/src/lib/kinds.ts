@@ -1,4 +1,4 @@
-/** Kinds of files: each has an icon and a colour. */
+/** File kinds, each with its own icon and colour. */
 import { MEDIA } from "./rpc_types.ts";
 
 export type Kind = "folder" | "picture" | "video" | "audio" | "pdf" | "text" | "sheet" | "archive" | "other";
@@ -13,7 +13,7 @@ const ENDINGS: Partial<Record<Kind, string>> = {
   archive: "zip tar gz tgz bz2 xz 7z rar zst",
 };
 
-/** Return the kind by the MIME type, or by the name's ending if the type says nothing. */
+/** Return a file's kind from its MIME type, falling back to its extension. */
 export function kindOf(name: string, mime = ""): Kind {
   const [group, sub = ""] = mime.split("/");
   if (group === "image") return "picture";
@@ -31,7 +31,7 @@ export function kindOf(name: string, mime = ""): Kind {
     : "other";
 }
 
-/** Whether Photos shows a file. */
+/** Check whether a file appears in Photos. */
 export function isPhoto({ name, type }: Pick<File, "name" | "type">): boolean {
   const known = `${MEDIA.picture} ${MEDIA.video}`.split(" ");
   return known.includes(type) || known.includes(endingOf(name));

@@ -1,4 +1,4 @@
-/** Choose the person's language, load its translations in parts, and translate messages. What is missing stays English. */
+/** Choose the user's language, load its translations in parts, and translate messages, falling back to English. */
 import { signal } from "@preact/signals";
 import { loadBundle } from "./bundles.ts";
 import { withoutMarks } from "./marks.ts";
@@ -6,29 +6,31 @@ import { keyOf, type Message, type Placeholders } from "./messages.ts";
 
 export { inContext, type Message, msg, plural } from "./messages.ts";
 
-/** A fact may be missing, because answers leave out what is empty. */
+/** A fact may be undefined, because responses omit empty fields. */
 type Fact = string | number | undefined;
 export type Facts = Record<string, Fact>;
 type FactsFor<Text> = [Placeholders<Text>] extends [never] ? [facts?: Facts]
   : [facts: Facts & Record<Placeholders<Text>, Fact>];
 
-/** A text, or its forms by plural category. `countedBy` names the fact that selects one, unless that is `n`. */
+/** A string, or its forms by plural category. `countedBy` names the fact that selects the form, and defaults to `n`. */
 export type Translation = string | Partial<Record<Intl.LDMLPluralRule | "countedBy", string>>;
 
-/** The parts into which scripts/page_translations.py splits a language. Each loads with the code that needs it. */
+/** The parts that scripts/page_translations.py splits a language into. Each is loaded with the code that needs it. */
 type Part = "first" | "later" | "help" | "errors" | "console";
 
 export const ENGLISH = "en";
 const STORED = "language";
 
-// After this time, the page shows English until the translations arrive.
+// How long to wait for translations before showing English until they arrive.
 const PATIENCE_MS = 6000;
 
-/** The gateway lists the languages in the page, each with its own name and the digests of its parts. */
+/**
+ * The available languages, which the gateway lists in the HTML. Each has its native name and the digests of its parts.
+ */
 export const LANGUAGES = [...globalThis.document?.querySelectorAll<HTMLMetaElement>("meta[name=language]") ?? []]
   .map(({ lang, content, dataset }) => ({ code: lang, name: content, digests: dataset }));
 
-/** A tag such as "pt-BR". */
+/** The current language tag, such as "pt-BR". */
 export const language = signal(preferred());
 
 /** The translations that have loaded, by language and key. */
@@ -50,17 +52,17 @@ function preferred(): string {
 export async function choose(code: string): Promise<void> {
   localStorage.setItem(STORED, code);
   await loadNeededParts(code);
-  // The person may have chosen another language in the meantime.
+  // The user may have chosen another language in the meantime.
   language.value = preferred();
 }
 
-/** Load a part of the person's language, and retry the parts that failed before. This never fails. */
+/** Load one part of the translations, and retry any parts that failed earlier. Never rejects. */
 export function loadMessages(part: Part): Promise<unknown> {
   neededParts.add(part);
   return loadNeededParts(language.peek());
 }
 
-/** Return the files under /static that hold these parts. English has none, because it stands in the code. */
+/** Return the files under /static that contain these parts. English has none, because it's in the code. */
 export function messageFiles(code: string, parts: Part[]): string[] {
   if (code === ENGLISH) return [];
   const digests = LANGUAGES.find((each) => each.code === code)?.digests ?? {};
@@ -83,23 +85,23 @@ function loadFile(code: string, file: string): Promise<unknown> {
   return Promise.race([loaded, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
 }
 
-/** Translate a text that is written out in this call, and fill it with facts. */
+/** Translate a string written directly in the call, and fill in its placeholders. */
 export function t<Text extends string>(text: Text | Message<Text>, ...facts: FactsFor<Text>): string {
   return translate(typeof text === "string" ? { english: text } : text, ...facts);
 }
 
-/** Translate a message that was marked elsewhere, and fill it with facts. */
+/** Translate a message that was marked for translation elsewhere, and fill in its placeholders. */
 export function translate<Text extends string>(message: Message<Text>, ...[facts = {}]: FactsFor<Text>): string {
   return fill(textOf(message, facts), facts);
 }
 
-/** Return a message in the person's language, with its placeholders still in it. */
+/** Return a message in the user's language, without filling in its placeholders. */
 export function textOf(message: Message, facts: Record<string, unknown>): string {
   const { english, plural = english } = message;
   return translationOf(keyOf(message), facts) ?? (Number(facts.n) === 1 ? english : plural);
 }
 
-/** Return the translation with this key, in the form that the facts select. */
+/** Return the translation for a key, in the plural form that the facts select. */
 export function translationOf(key: string, facts: Record<string, unknown>): string | undefined {
   const found = translations.value[language.value]?.[key];
   if (typeof found !== "object") return found;
@@ -107,7 +109,7 @@ export function translationOf(key: string, facts: Record<string, unknown>): stri
   return found[category] ?? found.other;
 }
 
-/** Put facts into the places `{name}` of a sentence. Numbers are written as the language writes them. */
+/** Replace the `{name}` placeholders with facts, formatting numbers for the current language. */
 export function fill(words: string, facts: Record<string, unknown>): string {
   return words.replace(/\{(\w+)\}/g, (place, name) => {
     const fact = facts[name];

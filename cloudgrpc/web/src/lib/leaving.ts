@@ -1,11 +1,11 @@
-/** Let the browser ask before it closes the page. An iPhone never asks. */
+/** Make the browser ask for confirmation before closing the page. iPhones never ask. */
 
-/** Ask whenever `isBusy` says so, until the returned function is called. */
+/** Ask for confirmation whenever `isBusy` returns true. Returns a function that removes the listener. */
 export function askBeforeLeaving(isBusy: () => boolean): () => void {
   const ask = (event: BeforeUnloadEvent) => {
     if (!isBusy()) return;
     event.preventDefault();
-    event.returnValue = true; // Chrome before 119 knows only this
+    event.returnValue = true; // required by Chrome before version 119
   };
   addEventListener("beforeunload", ask);
   return () => removeEventListener("beforeunload", ask);

@@ -8,13 +8,13 @@ const RETURN_DELAY_MS = 100;
 export interface Loaded<T> {
   data?: T;
   error?: unknown;
-  /** Load again. What is known stays until then. */
+  /** Reload, keeping the current data until the new data arrives. */
   reload: () => Promise<void>;
-  /** Show other data at once, for example without a deleted row. */
+  /** Replace the data immediately, for example to remove a deleted row. */
   set: (data: T) => void;
 }
 
-/** Load data when the component appears, and whenever `key` changes. */
+/** Load data when the component mounts, and whenever `key` changes. */
 export function useLoaded<T>(load: () => Promise<T>, key: unknown = ""): Loaded<T> {
   const [state, setState] = useState<{ key?: unknown; data?: T; error?: unknown }>({});
   const newest = useRef(key);

@@ -1,8 +1,8 @@
-/** Names may contain direction marks, which would reorder the text around them. */
+/** Strip text direction marks from names, since they would reorder the surrounding text. */
 
 const MARKS = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Return a name to show. Requests need the name itself. */
+/** Return a name for display only. Requests must use the original name. */
 export function withoutMarks(name: string): string {
   return name.replace(MARKS, "") || name.replace(MARKS, "\ufffd");
 }

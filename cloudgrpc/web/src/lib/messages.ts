@@ -1,13 +1,15 @@
-/** Mark English texts for translation, as gettext does. scripts/page_messages.py finds these calls. */
+/** Mark English strings for translation, like gettext. scripts/page_messages.py extracts these calls. */
 
-/** A text that is translated when it is shown. Its type keeps the text, so that its placeholders can be checked. */
+/**
+ * A string that's translated when it's shown. The type includes the literal text, so its placeholders can be checked.
+ */
 export interface Message<Text extends string = string> {
   english: Text;
   plural?: Text;
   context?: string;
 }
 
-/** The names of a text's placeholders: "name" for "Delete {name}?". */
+/** The placeholder names in a string, such as "name" for "Delete {name}?". */
 export type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}` ? Name | Placeholders<Rest>
   : never;
 
@@ -15,19 +17,20 @@ export function msg<Text extends string>(english: Text): Message<Text> {
   return { english };
 }
 
-/** Mark a text whose form depends on the fact `n`. Other languages may have more forms than these two. */
+/** Mark a string whose plural form depends on `n`. Other languages may have more than these two forms. */
 export function plural<One extends string, Other extends string>(one: One, other: Other): Message<One | Other | "{n}"> {
   return { english: one, plural: other };
 }
 
-/** Mark a text whose English has another meaning elsewhere. Translators see the context. */
+/** Mark a string whose English text means something else elsewhere. The context is shown to translators. */
 export function inContext<Text extends string>(context: string, english: Text): Message<Text> {
   return { english, context };
 }
 
 /**
- * Return the key of a message's translation, as `key_of` in scripts/page_translations.py does.
- * It is the hash FNV-1a, so that a phone does not load each English text a second time.
+ * Return a message's translation key. This must match `key_of` in scripts/page_translations.py.
+ *
+ * The key is an FNV-1a hash, so that phones don't have to download each English string twice.
  */
 export function keyOf({ english, context = "" }: Message): string {
   let hash = 0x811c9dc5;

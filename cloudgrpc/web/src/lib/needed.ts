@@ -1,16 +1,20 @@
-/** Ask the gateway how much more storage suffices. The page computes none of it. */
+/** Ask the gateway how much more storage is needed. The web app doesn't calculate this itself. */
 import { useEffect, useState } from "preact/hooks";
 import { call, isOnline } from "./api.ts";
 import { storage } from "./session.ts";
 
-const SETTLE_MS = 300; // a queue is refused file by file
+const SETTLE_MS = 300; // debounce, as queued files are rejected one at a time
 
 interface Shortage {
   neededBytes: number;
   isFreeingEnough: boolean;
 }
 
-/** `waitingBytes`: the size of the files that did not fit; undefined asks nothing. The last answer stays meanwhile. */
+/**
+ * Return the storage shortage, keeping the previous result while a new one loads.
+ *
+ * `waitingBytes` is the size of the files that didn't fit. If it's undefined, no request is made.
+ */
 export function useShortage(waitingBytes: number | undefined): Shortage | undefined {
   const [found, setFound] = useState<Shortage>();
   useEffect(() => {

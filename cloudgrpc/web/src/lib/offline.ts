@@ -1,19 +1,22 @@
-/** What this browser keeps so that the page starts without a connection, and how it forgets that. */
+/** Cache data in the browser so that the web app can start offline, and clear that data again. */
 import { CACHED } from "./addresses.ts";
 import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
 import { inBackupFolders, inDrafts, inKeptFiles, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
 import { workerAddress } from "./scripts.ts";
 
-/** In localStorage: "no" if the person does not stay signed in, as on somebody else's computer. */
+/** localStorage key: "no" if the user chose not to stay signed in, for example on someone else's computer. */
 export const STAYS = "stay-signed-in";
-/** In localStorage: how far an unfinished backup has come. */
+/** localStorage key: the progress of an unfinished backup. */
 export const UNFINISHED_BACKUP = "unfinished-backup";
-/** In localStorage: set if the browser can open a folder of the backup again. */
+/** localStorage key: set if the browser can reopen one of the backup's folders. */
 export const BACKUP_FOLDER = "backup-folder";
-/** In localStorage: up to when all remembered folders are backed up, or else when single photos last were. */
+/**
+ * localStorage key: the time up to which all remembered folders are backed up or, if there are none, when individual
+ * photos were last backed up.
+ */
 export const LAST_BACKUP = "last-backup";
-/** In localStorage: the step that waits for a mailed code. */
+/** localStorage key: the step that's waiting for an emailed code. */
 export const CODE_STEP = "code-step";
 const OWNER = "cached-account";
 const ANSWERS = "answers";
@@ -22,7 +25,7 @@ const CLEARING_MS = 5000;
 
 let isForgotten = false;
 
-/** Like `call` for what a view shows: without a connection, it returns the last answer to the same request. */
+/** Fetch data for a view like `call`, but return the last response to the same request when offline. */
 export async function callOrRecall<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
   const key = `/${method}?${encodeURIComponent(JSON.stringify(request))}`;
   const kept = await globalThis.caches?.match(key, { cacheName: ANSWERS }).catch(() => undefined);
@@ -44,19 +47,23 @@ async function keep(key: string, answer: unknown): Promise<void> {
   await Promise.all((await cache.keys()).slice(0, -MAX_ANSWERS).map((oldest) => cache.delete(oldest)));
 }
 
-/** Return an address under which a picture shows without a connection, if the browser still has it. */
+/** Return a URL that can show an image offline, if the browser still has it cached. */
 export function orCached(address: string): string {
   return !isOnline.value && navigator.serviceWorker?.controller ? address + CACHED : address;
 }
 
-/** Let the page start offline and receive what other apps share. `places`: the first parts of its addresses. */
+/**
+ * Register the service worker, so the web app can start offline and receive files from other apps.
+ *
+ * `places` lists the first path segment of each of the web app's routes.
+ */
 export function installPage(places: string[]): void {
   if (isForgotten) return;
   const messages = encodeURIComponent(messageFiles(language.value, ["first", "later"]).join());
   navigator.serviceWorker?.register(workerAddress(`/sw.js?places=${places}&messages=${messages}`)).catch(() => {});
 }
 
-/** Note whose data this browser keeps from now on. Returns whether that of another account had to go. */
+/** Record which account owns the cached data. Returns whether another account's data had to be cleared. */
 export async function keepFor(userId: string): Promise<boolean> {
   const isOther = (localStorage.getItem(OWNER) ?? userId) !== userId;
   if (isOther) await forgetAccount();
@@ -64,7 +71,7 @@ export async function keepFor(userId: string): Promise<boolean> {
   return isOther;
 }
 
-/** Start anew when another tab signs out or changes the account, or a waiting backup would go to the wrong drive. */
+/** Reload when another tab signs out or switches account, so a pending backup can't go to the wrong drive. */
 export function watchOwner(): void {
   addEventListener("storage", ({ key, oldValue }) => {
     if (key !== OWNER || !oldValue) return;
@@ -73,12 +80,12 @@ export function watchOwner(): void {
   });
 }
 
-/** Forget names and lists. The files of a backup stay, so that it goes on when the same person signs in again. */
+/** Clear cached names and listings. Backup files are kept, so the backup resumes when the same user signs in. */
 export async function forgetAnswers(): Promise<void> {
   await globalThis.caches?.delete(ANSWERS).catch(() => {});
 }
 
-/** Forget everything, also the page itself. */
+/** Clear all cached data, including the web app itself. */
 export async function forgetAll(): Promise<void> {
   isForgotten = true;
   await navigator.serviceWorker?.getRegistration().then((installed) => installed?.unregister()).catch(() => {});
@@ -94,7 +101,7 @@ async function forgetAccount(): Promise<void> {
     ...[inUploads, inKeptFiles, inBackupFolders, inUnwantedPhotos, inDrafts, inThumbnailBatches].map((inStore) =>
       inStore("readwrite", (store) => store.clear())
     ),
-    // Only a header can empty the browser's own cache, which holds the pictures.
+    // Only a response header can clear the browser's HTTP cache, which contains the images.
     fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEARING_MS) }).catch(() => {}),
   ]);
 }

@@ -1,4 +1,4 @@
-/** Let the page run in browsers from 2021 on. tests/support/script_level.ts lists what they lack. */
+/** Polyfills for browsers from 2021 onwards. tests/support/script_level.ts lists the features they lack. */
 
 function supply(owner: object, name: string, value: unknown): void {
   if (!(name in owner)) Object.defineProperty(owner, name, { value, writable: true, configurable: true });
@@ -10,7 +10,7 @@ function at(this: ArrayLike<unknown>, index: number): unknown {
   return this[index < 0 ? this.length + index : index];
 }
 
-/** Supply the few newer functions that the page and its workers use. */
+/** Polyfill the few newer functions that the web app and its workers use. */
 export function supplyFunctions(): void {
   supply(Array.prototype, "at", at);
   supply(String.prototype, "at", at);
@@ -33,7 +33,7 @@ export function supplyFunctions(): void {
   });
 }
 
-/** Supply functions, and remove the sentence for browsers that cannot run the page. */
+/** Install the polyfills and remove the "browser too old" message. */
 export function adaptToBrowser(): void {
   supplyFunctions();
   supply(HTMLFormElement.prototype, "requestSubmit", function (this: HTMLFormElement) {

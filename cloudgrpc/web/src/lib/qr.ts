@@ -1,7 +1,7 @@
-/** Draw a QR code. This module is the bundle qr.js, which the page loads for the first code. */
+/** QR code encoder. This module is bundled as qr.js, which is loaded when the first QR code is shown. */
 import { generate } from "lean-qr/nano";
 
-/** Return the dark squares as the data of an SVG path, and the number of squares on a side. */
+/** Return SVG path data for the dark squares, and the number of squares per side. */
 export function qrPath(text: string): { path: string; size: number } {
   const code = generate(text);
   let path = "";

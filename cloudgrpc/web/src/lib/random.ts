@@ -1,6 +1,6 @@
 /** Random identifiers. */
 
-/** `crypto.randomUUID` is missing on plain HTTP. */
+/** Generate a random ID. `crypto.randomUUID` isn't available over plain HTTP. */
 export function randomId(): string {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -1,18 +1,18 @@
-/** The address of the page: where the person is, and how to get elsewhere without loading the page again. */
+/** Client-side routing: tracks the current URL and navigates without reloading the page. */
 import { signal } from "@preact/signals";
 import { DOWNLOAD } from "./addresses.ts";
 
 export interface Address {
-  /** The name of a route: the first part of the path. */
+  /** The route name, which is the first path segment. */
   place: string;
-  /** What follows the place, decoded: /files/Boutique/Notes gives ["Boutique", "Notes"]. */
+  /** The remaining path segments, decoded: /files/Boutique/Notes gives ["Boutique", "Notes"]. */
   parts: string[];
   query: URLSearchParams;
-  /** The complete address, as for `go`. */
+  /** The full path and query string, in the form that `go` accepts. */
   path: string;
 }
 
-/** These places show one file over the list from which it was opened. */
+/** Routes that show a single file on top of the list it was opened from. */
 const FILE_PLACES = ["preview", "edit"];
 
 let places = ["files"];
@@ -35,13 +35,13 @@ function decoded(part: string): string {
   }
 }
 
-/** Return the address of one's own folder by its names, or of a shared one: `pathTo(names, "/shared/ID")`. */
+/** Build a folder's URL from its path segments. For a shared folder, use `pathTo(names, "/shared/ID")`. */
 export function pathTo(names: string[], base = "/files"): string {
   const path = [base, ...names.map(encodeURIComponent)].join("/");
   return path === "/files" ? "/" : DOWNLOAD.test(path) ? `${path}/` : path;
 }
 
-/** Show another address. `replace`: without an entry in the browser's history. */
+/** Navigate to a path. With `replace`, no new browser history entry is added. */
 export function go(path: string, options: { replace?: boolean } = {}): void {
   if (options.replace) history.replaceState(history.state, "", path);
   else if (path !== address.value.path) history.pushState({ stepsFromList: stepsFromList() }, "", path);
@@ -49,16 +49,19 @@ export function go(path: string, options: { replace?: boolean } = {}): void {
   if (!options.replace) scrollTo(0, 0);
 }
 
-/** Close a file by going back, so that the browser's Back does not reopen it. If it was opened directly, show `list`. */
+/**
+ * Close a file by going back in history, so that the browser's Back button doesn't reopen it. If the file was opened
+ * directly, show `list` instead.
+ */
 export function closeFile(list: string): void {
   const steps = history.state?.stepsFromList;
-  // Browsers forget the oldest entries of a long history.
+  // Browsers drop the oldest entries from a long history.
   if (!steps || steps >= history.length) return go(list, { replace: true });
   if (!isGoingBack) history.go(-steps);
   isGoingBack = true;
 }
 
-/** Return how far the last list will lie behind a new entry of the history, or 0 if there is none. */
+/** Return how many steps back the last list will be from a new history entry, or 0 if there is no list. */
 function stepsFromList(): number {
   if (!FILE_PLACES.includes(address.value.place)) return 1;
   const steps = history.state?.stepsFromList;
@@ -70,10 +73,10 @@ function read(): void {
   address.value = parse(location.pathname + location.search);
 }
 
-/** Read the address, also after the browser's back and forward buttons. `known`: the names of the routes. */
+/** Read the current URL and track the browser's Back and Forward buttons. `known` lists the route names. */
 export function followHistory(known = places): void {
   places = known;
   read();
-  history.scrollRestoration = "manual"; // a list does it, once it has its height
+  history.scrollRestoration = "manual"; // lists restore their own scroll position once they have their height
   addEventListener("popstate", read);
 }

@@ -1,4 +1,4 @@
-/** The addresses of the page's own workers, in the form that its Content-Security-Policy demands. */
+/** Trusted Types URLs for the web app's own workers, as its Content-Security-Policy requires. */
 
 interface Policy {
   createScriptURL(address: string): string;

@@ -1,17 +1,17 @@
-/** Who is signed in, and how much storage is left. */
+/** Session state: the signed-in account and its storage usage. */
 import { computed, signal } from "@preact/signals";
 import { type Answers, call, isOnline } from "./api.ts";
 import { callOrRecall, forgetAll, keepFor } from "./offline.ts";
 
 const NEARLY_FULL = 0.9;
 
-/** A user name stands for the address with this ending. */
+/** An account with only a username is identified by an email address with this suffix. */
 export const NO_MAIL_ENDING = "@no-mail.invalid";
 
 interface Storage {
   usedBytes: number;
   quotaBytes: number;
-  /** The used storage that does not yield to uploads. */
+  /** Used storage that can't be freed automatically to make room for uploads. */
   keptBytes: number;
   autoFree: boolean;
   massDeletions: NonNullable<Answers["StorageService/GetStorageInfo"]["massDeletions"]>;
@@ -21,13 +21,13 @@ interface Start {
   isSignedIn?: boolean;
   newAccountBytes?: string;
   version?: string;
-  /** The colour of the sync apps, or "" if they are turned off. */
+  /** The theme colour of the sync apps, or "" if they are disabled. */
   appColor?: string;
-  /** The name under which passkeys work, or "". */
+  /** The hostname on which passkeys work, or "". */
   passkeyHost?: string;
-  /** The drive sends no mail, so only an operator's link signs in. */
+  /** True if the server doesn't send email, so users need a sign-in link from an admin. */
   hasNoCodes?: boolean;
-  /** The drive's links open only on its own network. */
+  /** True if the server's links only work on its local network. */
   isAtHome?: boolean;
   termsVersion?: string;
   site?:
@@ -35,7 +35,7 @@ interface Start {
     & { hasNoShop?: boolean; textTranslations?: Record<string, string> };
 }
 
-/** What the gateway wrote into index.html. */
+/** Start-up data that the gateway embeds in index.html. */
 export const start: Start = JSON.parse(
   globalThis.document?.querySelector<HTMLMetaElement>("meta[name=cloudgrpc]")?.content || "{}",
 );
@@ -43,11 +43,11 @@ export const isSignedIn = signal(start.isSignedIn ?? false);
 export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
 export const storage = signal<Storage | undefined>(undefined);
 
-/** The prices, and what this account has bought. */
+/** The prices, and this account's purchases. */
 export const offer = signal<Answers["PaymentService/GetStorageTiers"] | undefined>(undefined);
-/** Whether the operator has chosen to sell nothing. The page then never mentions buying. */
+/** Whether the admin has chosen not to sell storage. If so, the web app never mentions buying. */
 export const hasNoShop = computed(() => !!(offer.value ?? start.site)?.hasNoShop);
-/** Whether storage can be bought here now. */
+/** Whether storage is currently on sale. */
 export const isSelling = computed(() => !!offer.value?.mode && !!offer.value.tiers);
 const clockLagMs = signal(0);
 
@@ -56,13 +56,13 @@ export async function refreshAccount(): Promise<void> {
   if (await keepFor(answer.userId ?? "")) return refreshAccount();
   if (isOnline.peek()) clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
   account.value = answer;
-  // A home may have no time server, and the drive frees no space until another clock agrees with its own.
+  // A home network may have no time server, and the server won't free any space until another clock confirms its own.
   if (start.isAtHome && !answer.closesAt) {
     call("AuthService/ReportTime", { time: new Date().toISOString() }).catch(() => {});
   }
 }
 
-/** Like `Date.now`, but by the cluster's clock: that of a phone may be wrong by years. */
+/** Like `Date.now`, but uses the server's clock, because a phone's clock can be years off. */
 export function serverNow(): number {
   return Date.now() + clockLagMs.value;
 }
@@ -71,7 +71,7 @@ export async function refreshSelling(): Promise<void> {
   offer.value = await callOrRecall("PaymentService/GetStorageTiers", {});
 }
 
-/** Read the quota and its sources again, because a purchase or the end of a plan may have changed them. */
+/** Reload the quota and purchases, which may have changed after a purchase or when a plan expired. */
 export async function refreshPurchases(): Promise<void> {
   await Promise.allSettled([refreshStorage(), refreshSelling()]);
 }
@@ -80,11 +80,11 @@ export function isNearlyFull(): boolean {
   return !!storage.value && storage.value.keptBytes >= NEARLY_FULL * storage.value.quotaBytes;
 }
 
-/** Read the used storage again: after uploads, deletions and purchases. */
+/** Reload the storage usage. Call this after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
   const info = await callOrRecall("StorageService/GetStorageInfo", {});
   const before = storage.peek();
-  // Another quota may mean that a plan has ended.
+  // A changed quota may mean that a plan has expired.
   if (before && before.quotaBytes !== Number(info.allocatedBytes ?? 0)) refreshSelling().catch(() => {});
   storage.value = {
     usedBytes: Number(info.usedBytes ?? 0),
@@ -95,7 +95,7 @@ export async function refreshStorage(): Promise<void> {
   };
 }
 
-/** End this session, and forget everything that the page knows. */
+/** Sign out and clear all of the web app's local data. */
 export async function signOut(): Promise<void> {
   await call("AuthService/Logout", {});
   await forgetAll();

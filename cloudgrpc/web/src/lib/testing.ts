@@ -1,4 +1,4 @@
-/** What tests of pure modules need, without another package. */
+/** Assertions for testing pure modules without an extra dependency. */
 
 export function assertEquals(is: unknown, wanted: unknown): void {
   const [left, right] = [JSON.stringify(is, null, 1), JSON.stringify(wanted, null, 1)];

@@ -1,16 +1,18 @@
-/** Follow the small copy of a video, which plays on every phone and on a slow line. */
+/** Track the state of a video's small copy, which plays on any phone and over slow connections. */
 
 export type CopyState = "ready" | "waiting" | "none";
 
 const LOOK_MS = 4000;
 
-/** Report the state of the copy at an address until it waits no more. Return a function that stops this. */
+/**
+ * Poll the copy at `address` and report its state until it's no longer waiting. Returns a function that stops polling.
+ */
 export function watchCopy(address: string, report: (state: CopyState) => void): () => void {
   let [state, isStopped] = ["none" as CopyState, false];
   const look = async () => {
     if (isStopped) return;
     const answer = await fetch(`${address}&state=1`).catch(() => undefined);
-    // A lost line or a restart changes nothing.
+    // Keep the previous state if the connection drops or the server is restarting.
     if (answer && answer.status < 500) state = (await answer.json().catch(() => ({}))).state ?? "none";
     if (!isStopped) report(state);
     if (state === "waiting" || !answer) setTimeout(look, LOOK_MS);
@@ -19,10 +21,10 @@ export function watchCopy(address: string, report: (state: CopyState) => void): 
   return () => void (isStopped = true);
 }
 
-/** Let a player go on with another source. */
+/** Switch a player to another source and continue from the same position. */
 export function switchSource(video: HTMLVideoElement, src: string): void {
   const { currentTime, paused, ended } = video;
   video.src = src;
   if (currentTime && !ended) video.currentTime = currentTime;
-  if (!paused) video.play().catch(() => undefined); // its button stays if the browser refuses
+  if (!paused) video.play().catch(() => undefined); // if the browser refuses, the play button stays visible
 }

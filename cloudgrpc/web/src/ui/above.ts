@@ -1,4 +1,4 @@
-/** Show something above the page, from anywhere. */
+/** Render an overlay on top of the page from anywhere in the app. */
 import { type JSX, render } from "preact";
 
 /** Show an element until the returned function is called. */

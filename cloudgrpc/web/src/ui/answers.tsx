@@ -1,4 +1,4 @@
-/** What a page shows while its data loads, and when that fails. */
+/** Loading, error and empty states. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { errorText } from "../lib/errors.ts";
@@ -8,7 +8,7 @@ import { Icon } from "./parts.tsx";
 
 const PATIENCE_MS = 400;
 
-/** The data, or grey rows after 400 ms, or what went wrong with a way to try again. */
+/** Render the data once it has loaded. Until then, show a skeleton after 400 ms, or the error with a retry button. */
 export function Shown<T>({ of, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }): JSX.Element {
   if (of.data !== undefined) return <>{children(of.data)}</>;
   return of.error ? <Failed error={of.error} retry={of.reload} /> : <Waiting />;

@@ -1,4 +1,4 @@
-/** The drive's name, logo and contact, which its operator may have chosen. */
+/** The site's name, logo and contact details, which the admin can customise. */
 import type { JSX } from "preact";
 import { t } from "../lib/language.ts";
 import { start } from "../lib/session.ts";
@@ -7,7 +7,7 @@ import { Link } from "./link.tsx";
 export const siteName = start.site?.name || "CloudGrpc";
 const isBranded = !!(start.site?.name || start.site?.logo);
 
-/** What stands within `.brand`. Narrow screens show only the picture. */
+/** The contents of `.brand`. Narrow screens show only the logo. */
 function BrandMarks(): JSX.Element {
   if (isBranded) {
     return (
@@ -38,7 +38,7 @@ export function Terms(): JSX.Element | null {
     : null;
 }
 
-/** How to reach the operator. Nothing appears if no way is set. */
+/** The admin's contact details. Renders nothing if none are set. */
 export function Contact(): JSX.Element | null {
   const { email, phone, whatsapp } = start.site ?? {};
   const digits = (number: string) => number.replace(/[^+\d]/g, "");

@@ -1,4 +1,4 @@
-/** Dialogs and toasts: shown by the frame, asked for from anywhere. */
+/** Dialogs and toasts. The app frame renders them, and any code can open one. */
 import { signal } from "@preact/signals";
 import { Fragment, type JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
@@ -21,7 +21,10 @@ const shown = signal<Toast | undefined>(undefined);
 let count = 0;
 let timer = 0;
 
-/** Show a dialog, and return its result, or undefined after Escape. `render` gives header, .body and footer. */
+/**
+ * Show a dialog and resolve to its result, or to undefined if the user presses Escape. `render` returns the header,
+ * .body and footer.
+ */
 export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Element): Promise<T | undefined> {
   return new Promise((resolve) => {
     const id = ++count;
@@ -33,7 +36,7 @@ export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Eleme
   });
 }
 
-/** Ask before something is lost. `button` names it, `back` the way out. */
+/** Ask the user to confirm a destructive action. `button` labels the action, and `back` labels the cancel button. */
 export async function ask(
   { title, text = "", button, back = t("Cancel") }: { title: string; text?: string; button: string; back?: string },
 ): Promise<boolean> {
@@ -59,7 +62,7 @@ export async function ask(
   return answer ?? false;
 }
 
-/** Say for 8 seconds what was done, with a way back if there is one. */
+/** Show a message for 8 seconds, with an Undo button if `undo` is given. */
 export function toast(text: string, undo?: () => Promise<void>): void {
   shown.value = { text, undo };
   leave();
@@ -87,7 +90,7 @@ function Modal({ id, element, close }: Open): JSX.Element {
     dialog.current?.showModal();
     const opened = dialog.current;
     return () => {
-      opened?.close(); // until then, nothing behind it can take the focus
+      opened?.close(); // nothing behind the dialog can take focus until it's closed
       before?.focus({ preventScroll: true });
     };
   }, []);

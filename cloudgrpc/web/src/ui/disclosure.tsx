@@ -1,4 +1,4 @@
-/** Progressive disclosure: a part of a page or dialog that few people need shows only its title, until it is tapped. */
+/** Progressive disclosure: a rarely needed section of a page or dialog shows only its title until it's tapped. */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { Icon } from "./parts.tsx";
@@ -6,7 +6,10 @@ import { Icon } from "./parts.tsx";
 interface Props {
   icon: string;
   title: string;
-  /** When this becomes true, the part opens. It never closes automatically, because the person may be working in it. */
+  /**
+   * Opens the section when it becomes true. The section never closes automatically, because the user may be working in
+   * it.
+   */
   shouldOpen?: boolean;
   children: ComponentChildren;
 }

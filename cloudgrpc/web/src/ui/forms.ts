@@ -1,11 +1,11 @@
-/** What forms and buttons share that call the gateway. */
+/** Shared helpers for forms and buttons that call the gateway. */
 import type { TargetedSubmitEvent } from "preact";
 import { useRef, useState } from "preact/hooks";
 
 export interface Work {
   isBusy: boolean;
   error: unknown;
-  /** Do something unless it is already being done. Keeps the error. */
+  /** Run `work` unless a run is already in progress. Any failure is stored in `error`. */
   run: (work: () => Promise<unknown>) => void;
 }
 
@@ -28,7 +28,7 @@ export function useWork(): Work {
   return { isBusy: state.isBusy, error: state.error, run };
 }
 
-/** Return a handler that gets the fields of a form, by their names. */
+/** Return a submit handler that passes the form's fields, keyed by name, to `handle`. */
 export function submitted(
   handle: (fields: Record<string, string>) => void,
 ): (event: TargetedSubmitEvent<HTMLFormElement>) => void {

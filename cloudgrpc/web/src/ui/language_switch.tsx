@@ -1,8 +1,8 @@
-/** The controls that change the language. */
+/** Controls for changing the language. */
 import type { JSX } from "preact";
 import { choose, language, LANGUAGES, t } from "../lib/language.ts";
 
-/** With two languages, one tap changes to the other. With more, it opens their list. */
+/** With two languages, a tap switches to the other one. With more, it opens a list. */
 export function LanguageSwitch(): JSX.Element {
   const others = LANGUAGES.filter(({ code }) => code !== language.value);
   if (others.length !== 1) {

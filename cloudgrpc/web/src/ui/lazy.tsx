@@ -1,4 +1,4 @@
-/** Load later.js and later.css when the person first opens one of its pages or dialogs. */
+/** Lazy-load later.js and later.css when the user first opens one of their pages or dialogs. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { isOnline } from "../lib/api.ts";
@@ -9,7 +9,7 @@ import { address } from "../lib/router.ts";
 import { Shown } from "./answers.tsx";
 import { toast } from "./dialogs.tsx";
 
-/** What the features export from their `later.ts`, and the `address` that this code works with. */
+/** Everything the features export from their `later.ts`, plus the `address` signal that the loaded code uses. */
 type Later = Record<string, unknown>;
 
 const later = signal<Later | undefined>(undefined);
@@ -19,14 +19,14 @@ let styles: Promise<unknown> | undefined;
 async function load(): Promise<Later> {
   if (later.value) return later.value;
   const content = addressOf("later");
-  // Chrome remembers that an address failed, so each new try needs another one.
+  // Chrome caches failed imports, so each retry needs a different URL.
   const code: Promise<Later> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
     failures++;
     throw error;
   });
   const [loaded] = await Promise.all([code, styles ??= loadStyles(), loadMessages("later")]);
   if (loaded.address === address) return later.value = loaded;
-  // The gateway was upgraded while this page was open, and the new code shares no state with it.
+  // The gateway was upgraded while this page was open, so the new code doesn't share any state with the running app.
   location.reload();
   throw new Error("later.js belongs to another version");
 }
@@ -48,7 +48,7 @@ function addressOf(name: string): string {
   return document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)!.content;
 }
 
-/** Return a view that loads when it is opened. `Module`: the type of a `later.ts`. */
+/** Return a view that is loaded when it's first opened. `Module` is the type of a `later.ts`. */
 export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): () => JSX.Element {
   return function Lazy() {
     const loading = useLoaded(load, isOnline.value);
@@ -57,7 +57,7 @@ export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): 
   };
 }
 
-/** Use something of later.js, or say that it did not load. `Module`: the type of a `later.ts`. */
+/** Load later.js and pass it to `use`, or show a toast if loading fails. `Module` is the type of a `later.ts`. */
 export async function withLater<Module>(use: (loaded: Module) => unknown): Promise<void> {
   await load().then((loaded) => use(loaded as Module), (error) => toast(errorText(error)));
 }

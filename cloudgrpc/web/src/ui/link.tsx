@@ -1,8 +1,8 @@
-/** A link inside the page. */
+/** A link that navigates within the web app. */
 import type { JSX, TargetedMouseEvent } from "preact";
 import { go } from "../lib/router.ts";
 
-/** Ctrl, shift and middle click open a tab as everywhere. */
+/** Ctrl-click, Shift-click and middle-click keep their usual browser behaviour. */
 export function Link({ href, onClick, ...rest }: JSX.IntrinsicElements["a"] & { href: string }): JSX.Element {
   const follow = (event: TargetedMouseEvent<HTMLAnchorElement>) => {
     onClick?.(event);

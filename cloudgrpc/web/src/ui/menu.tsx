@@ -1,4 +1,4 @@
-/** A menu beside what it is about. On a phone, it comes from below. */
+/** A popup menu shown next to its target. On a phone, it's a bottom sheet. */
 import { Fragment, type JSX, type TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { fold } from "../lib/collation.ts";
@@ -9,10 +9,10 @@ export interface MenuItem {
   icon: string;
   text: string;
   run: () => void;
-  /** The key that does the same, such as F2. */
+  /** The keyboard shortcut, such as F2. */
   key?: string | undefined;
 }
-/** A group of items. Lines separate groups. */
+/** A group of items. Groups are separated by dividers. */
 export type MenuGroup = MenuItem[];
 export interface Point {
   x: number;
@@ -22,7 +22,7 @@ export interface Point {
 const EDGE = 8;
 let closeLast = () => {};
 
-/** Open a menu at an element, or at the point of a click. `title` is what a phone shows above the items. */
+/** Open a menu at an element or a click position. On a phone, `title` is shown above the items. */
 export function openMenu(place: Element | Point, name: string, groups: MenuGroup[], title?: JSX.Element): void {
   closeLast();
   const before = document.activeElement as HTMLElement | null;
@@ -121,13 +121,13 @@ function pressed(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): 
   event.stopPropagation();
 }
 
-/** Place the menu below the element or point, or above it if it does not fit. */
+/** Position the menu below the element or point, or above it if there isn't enough room. */
 function put(menu: HTMLElement, place: Element | Point): void {
   const { width, height } = menu.getBoundingClientRect();
   const at = place instanceof Element
     ? place.getBoundingClientRect()
     : { left: place.x, right: place.x + width, top: place.y, bottom: place.y };
-  // Beside a button near the right edge, the menu ends where the button ends.
+  // Near the right edge of the screen, right-align the menu with the button.
   const left = at.left + width > innerWidth - EDGE ? at.right - width : at.left;
   const top = at.bottom + height > innerHeight - EDGE ? at.top - height : at.bottom;
   menu.style.left = `${Math.max(EDGE, Math.min(left, innerWidth - width - EDGE))}px`;

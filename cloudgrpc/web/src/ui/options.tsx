@@ -1,4 +1,4 @@
-/** Rows with a name and a field, for links and for people. */
+/** Labelled option rows for links and people. */
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { localInput } from "../lib/format.ts";
@@ -16,7 +16,9 @@ export function Option({ label, children }: { label: string; children: (id: stri
   );
 }
 
-/** Choose an end in local time. `until`: the first value, in UTC or "" for never. `maxDays`: 0 for no limit. */
+/**
+ * Pick an expiry date in local time. `until` is the initial value in UTC, or "" for never. `maxDays` is 0 for no limit.
+ */
 export function End(
   { until, maxDays = 0, choose }: { until: string; maxDays?: number; choose: (until: string) => void },
 ): JSX.Element {

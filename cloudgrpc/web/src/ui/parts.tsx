@@ -1,11 +1,11 @@
-/** Small parts that many views share. */
+/** Small components shared by many views. */
 import type { JSX } from "preact";
 import { errorText } from "../lib/errors.ts";
 import { tailAt } from "../lib/name_parts.ts";
 import type { Kind } from "../lib/kinds.ts";
 import { withoutMarks } from "../lib/marks.ts";
 
-/** An icon of icons.svg. `class`: "s" for a small one, or a colour such as "bad-ink". */
+/** An icon from icons.svg. Set `class` to "s" for a small icon, or to a colour such as "bad-ink". */
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
   return (
     <svg class={`icon ${extra}`} aria-hidden="true">
@@ -14,7 +14,7 @@ export function Icon({ name, class: extra = "" }: { name: string; class?: string
   );
 }
 
-/** A button that shows only an icon. `name`: for screen readers and the mouse. */
+/** An icon-only button. `name` is used as the screen reader label and the tooltip. */
 export function IconButton(
   { icon, name, class: extra = "", ...rest }: JSX.IntrinsicElements["button"] & { icon: string; name: string },
 ): JSX.Element {
@@ -25,12 +25,12 @@ export function IconButton(
   );
 }
 
-/** The coloured icon of a kind of file. */
+/** The coloured icon for a file type. */
 export function KindIcon({ kind }: { kind: Kind }): JSX.Element {
   return <Icon name={`k-${kind}`} class={`kind ${kind}`} />;
 }
 
-/** A name whose middle is cut where it is narrow, never its end. */
+/** A file name that is truncated in the middle when space is short, so its end stays visible. */
 export function FileName({ name: stored, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
   const name = withoutMarks(stored);
   const cut = tailAt(name, isFolder);

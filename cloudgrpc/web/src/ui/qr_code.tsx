@@ -1,14 +1,14 @@
-/** A text as a QR code. The encoder loads with the first code. */
+/** Render text as a QR code. The encoder is loaded on first use. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { loadBundle } from "../lib/bundles.ts";
 
-const MARGIN = 4; // in squares, as the standard asks
+const MARGIN = 4; // in squares, as the QR standard requires
 
 type Encoder = typeof import("../lib/qr.ts");
 export type Squares = ReturnType<Encoder["qrPath"]>;
 
-/** Load it before making the secret to show, so that a failed load wastes none. */
+/** Load the encoder. Call this before creating the secret to display, so that a failed load doesn't waste a secret. */
 export function loadQrEncoder(): Promise<Encoder> {
   return loadBundle<Encoder>("qr.js");
 }

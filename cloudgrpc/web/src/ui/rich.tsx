@@ -1,4 +1,4 @@
-/** Translate a sentence that has links or other elements inside, so that translators can order its parts. */
+/** Translate sentences that contain links or other elements, so that translators can reorder the parts. */
 import { type ComponentChild, isValidElement, type VNode } from "preact";
 import { fill, type Message, textOf } from "../lib/language.ts";
 import type { Placeholders } from "../lib/messages.ts";
@@ -11,8 +11,8 @@ const PIECE = /(<\w+>.*?<\/\w+>|\{\w+\})/;
 const TAGGED = /^<(\w+)>(.*)<\/\w+>$/;
 
 /**
- * Return a message as children. A fact `{name}` may be an element, and the function `link` draws `<link>text</link>`.
- * Only the facts make elements: neither a translation nor what a person typed is read as HTML.
+ * Render a message as children. The value for a `{name}` placeholder may be an element, and a function named `link`
+ * renders `<link>text</link>`. Only `facts` can create elements: translations and user input are never parsed as HTML.
  */
 export function rich<Text extends string>(
   message: Message<Text>,
@@ -29,7 +29,7 @@ function drawn(piece: string, facts: RichFacts): ComponentChild {
   return isValidElement(fact) ? fact : fill(piece, facts);
 }
 
-/** Draw the tag `<b>`. */
+/** Render the `<b>` tag. */
 export function b(text: string): VNode {
   return <b>{text}</b>;
 }

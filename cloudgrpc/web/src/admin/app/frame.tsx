@@ -1,4 +1,4 @@
-/** The console's places, and what surrounds them. */
+/** The admin console's navigation and page layout. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { msg, t, translate } from "../../lib/language.ts";
@@ -18,9 +18,9 @@ import { roleName } from "../features/accounts/index.ts";
 import { type Route, ROUTES } from "./routes.ts";
 
 const MORE: Route = { title: msg("More"), icon: "more", view: MorePage };
-const TABS = 4; // a phone has the other places under "More"
+const TABS = 4; // on phones, the remaining pages are listed under "More"
 
-/** Return the places of this drive. Those of sales appear only once the status says that it has any. */
+/** Return the pages available on this server. Sales pages only appear once the status confirms that it has sales. */
 function currentPlaces(): Map<string, Route> {
   const hasSales = !!cluster.value.askedAt && !cluster.value.hasNoSales;
   return new Map(Object.entries({ ...ROUTES, more: MORE }).filter(([, { isOfSales }]) => hasSales || !isOfSales));

@@ -1,4 +1,4 @@
-/** The start of the operators' console, and its sign-in. */
+/** The admin console's entry point and sign-in page. */
 import { effect } from "@preact/signals";
 import { type JSX, render } from "preact";
 import { language, loadMessages, t } from "../../lib/language.ts";

@@ -1,4 +1,4 @@
-/** The views of the console, by the part of their address after /admin, in the order of the navigation. */
+/** The admin console's pages in navigation order, keyed by the URL path segment after /admin. */
 import type { JSX } from "preact";
 import { type Message, msg } from "../../lib/language.ts";
 import { KeysPage, PeoplePage, PersonPage } from "../features/accounts/index.ts";
@@ -14,9 +14,9 @@ export interface Route {
   title: Message;
   icon: string;
   view: () => JSX.Element;
-  /** A drive that has no sales leaves it out. */
+  /** Whether to hide this page on servers that have no sales. */
   isOfSales?: boolean;
-  /** The view of one thing, at /admin/NAME/ID. */
+  /** The detail page for a single item, at /admin/NAME/ID. */
   detail?: (props: { id: string }) => JSX.Element;
 }
 

@@ -1,4 +1,4 @@
-/** Calls to AdminService. The admin key is in a cookie that this script cannot read. */
+/** Client for AdminService. The admin key is stored in a cookie that scripts can't read. */
 import { signal } from "@preact/signals";
 import { answerOf, isError, send } from "../../lib/api.ts";
 import { ADMIN_READS, type AdminCalls } from "../../lib/rpc_types.ts";
@@ -6,7 +6,7 @@ import { ADMIN_READS, type AdminCalls } from "../../lib/rpc_types.ts";
 export interface Operator {
   name?: string;
   role?: "view" | "operate" | "own";
-  /** What a node on the gateway's machine needs on its command line. */
+  /** The command-line options needed by a node that runs on the same machine as the gateway. */
   nodeOptions?: string;
 }
 interface Calls extends AdminCalls {
@@ -15,7 +15,7 @@ interface Calls extends AdminCalls {
   WhoAmI: [object, Operator];
 }
 
-/** Undefined until the gateway has answered. Without a role, nobody is signed in. */
+/** The signed-in admin. Undefined until the gateway responds, and has no role if no one is signed in. */
 export const operator = signal<Operator | undefined>(undefined);
 
 export async function post(method: keyof Calls, request: object, signal?: AbortSignal): Promise<Response> {
@@ -25,13 +25,13 @@ export async function post(method: keyof Calls, request: object, signal?: AbortS
   try {
     return await send(`/admin/api/${method}`, { method: "POST", signal, ...content });
   } catch (error) {
-    // The reload also closes dialogs, and forgets all that the key has shown.
+    // Reloading also closes any dialogs and clears all the data that was fetched with the key.
     if (isError(error, "admin_key_wrong") && method !== "SignIn") location.reload();
     throw error;
   }
 }
 
-/** Reads are repeated after a lost line, unless the caller limits their time with a signal. */
+/** Call an RPC. Reads are retried after a connection failure, unless the caller passes a timeout signal. */
 export function call<M extends keyof Calls>(
   method: M,
   request: Calls[M][0],
@@ -40,7 +40,7 @@ export function call<M extends keyof Calls>(
   return answerOf(() => post(method, request, signal), !signal && ADMIN_READS.includes(method));
 }
 
-/** Yield the answers of a streaming RPC, as many at once as have arrived. */
+/** Yield the responses of a streaming RPC in batches, as they arrive. */
 export async function* stream<M extends keyof Calls>(
   method: M,
   request: Calls[M][0],
@@ -56,7 +56,7 @@ export async function* stream<M extends keyof Calls>(
   }
 }
 
-/** A number of an answer, which leaves out 0 and writes 64 bits as text. */
+/** Convert a numeric response field to a number. Responses omit 0 and encode 64-bit integers as strings. */
 export function num(value: string | number | undefined): number {
   return Number(value ?? 0);
 }

@@ -1,4 +1,4 @@
-/** Keep what the console shows up to date. */
+/** Polling that keeps the admin console's data up to date. */
 import { batch, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { type Loaded, useFresh } from "../../lib/loading.ts";
@@ -12,7 +12,7 @@ const PATIENCE_MS = 20_000;
 export const cluster = signal<SystemStatusResponse>({});
 export const nodes = signal<NodeInfo[]>([]);
 export const offer = signal<ListNodesResponse>({});
-/** Why those above are out of date. */
+/** The error from the last poll, if it failed. While this is set, the signals above are out of date. */
 export const fault = signal<unknown>(undefined);
 const changes = signal(0);
 let looks = 0;
@@ -45,7 +45,7 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Read everything again, because the operator has changed something. */
+/** Reload all data after the admin has made a change. */
 export function changed(): void {
   changes.value++;
   look();

@@ -1,4 +1,4 @@
-/** Hand a file to the browser's downloads. */
+/** Saves a blob as a browser download. */
 
 const KEPT_MS = 60_000;
 

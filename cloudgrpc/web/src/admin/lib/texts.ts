@@ -1,4 +1,4 @@
-/** Errors, amounts and dates as the console writes them. */
+/** Formatting of errors, amounts and dates for the admin console. */
 import { ApiError } from "../../lib/api.ts";
 import { errorText as driveErrorText, knownErrorText } from "../../lib/errors.ts";
 import { lasting, moment, money, size } from "../../lib/format.ts";
@@ -6,10 +6,10 @@ import { language, t } from "../../lib/language.ts";
 import type { TierSetting } from "../../lib/rpc_types.ts";
 import { num } from "./api.ts";
 
-/** Without a translation, an operator is better served by the server's English than by a code. */
+/** Describe an error. If it has no translation, the server's English message is more useful than a code. */
 export function errorText(error: unknown): string {
   if (!(error instanceof ApiError) || error.isOffline) return t("The gateway didn't respond.");
-  // A translation leaves out a reason that has no code, unless this fact is set.
+  // Translations omit a reason that has no code, unless `reason_coded` is set.
   const facts = error.facts.reason ? { reason_coded: "none", ...error.facts } : error.facts;
   return knownErrorText(new ApiError(error.code, error.message, facts)) || error.message || driveErrorText(error);
 }

@@ -1,11 +1,14 @@
-/** Bars and small charts. Lengths are SVG attributes, because the page's policy allows no inline style. */
+/**
+ * Progress bars and small charts. Lengths are set as SVG attributes because the Content Security Policy forbids inline
+ * styles.
+ */
 import type { JSX } from "preact";
 import { t } from "../../lib/language.ts";
 import { num } from "../lib/api.ts";
 
 const NEARLY = 90;
 
-/** `isWork`: it shows progress, so a long bar is no warning. */
+/** A usage bar. Set `isWork` if it shows progress, so that a nearly full bar isn't styled as a warning. */
 export function Bar(
   { name, part, all, isWork }: { name?: string; part?: string | number; all?: string | number; isWork?: boolean },
 ): JSX.Element {

@@ -1,4 +1,4 @@
-/** The fields of the console's forms and filters. */
+/** Form and filter fields for the admin console. */
 import type { ComponentChildren, JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { copyText } from "../../lib/clipboard.ts";
@@ -25,7 +25,7 @@ export function Lines({ label, ...rest }: JSX.IntrinsicElements["textarea"] & { 
   );
 }
 
-/** `options`: the names by their value. A plain text is shown as it is. */
+/** A labelled drop-down. `options` maps values to labels; plain strings are shown untranslated. */
 export function Select({ label, name, options, first = "", required }: {
   label: string;
   name: string;
@@ -63,7 +63,7 @@ export function Check({ label, name, isOn }: { label: string; name: string; isOn
   );
 }
 
-/** A row of fields that applies whenever one of them has changed. */
+/** A row of filter fields, applied whenever any of them changes. */
 export function Filters(
   { apply, children }: { apply: (fields: Record<string, string>) => void; children: ComponentChildren },
 ): JSX.Element {
@@ -75,7 +75,7 @@ export function Filters(
   );
 }
 
-/** Text with a button that copies it. A secret is shown only if the browser refuses to copy. */
+/** Text with a copy button. Secrets stay masked unless the browser fails to copy them. */
 export function Copyable(
   { text, button, isSecret }: { text: string; button: string; isSecret?: boolean },
 ): JSX.Element {
@@ -97,7 +97,7 @@ export function Copyable(
   );
 }
 
-/** Split a pasted list of addresses or domains. */
+/** Split a pasted list of email addresses or domains. */
 export function listed(text: string): string[] {
   return text.split(/[\s,;]+/).filter(Boolean);
 }

@@ -1,9 +1,9 @@
-/** The fields for a text that the operator writes herself, one for each language of the drive. */
+/** Fields for custom text written by the admin, one for each language that the web app supports. */
 import type { JSX } from "preact";
 import { LANGUAGES } from "../../lib/language.ts";
 import { Lines } from "./fields.tsx";
 
-/** The protocol has a field for English and one for French, and a map for all further languages. */
+/** The API has dedicated fields for English and French, and a map for all other languages. */
 interface OwnTexts {
   english?: string;
   french?: string;
@@ -29,7 +29,7 @@ export function OwnTextFields(
   );
 }
 
-/** Read the fields of `OwnTextFields` from a form. */
+/** Extract the values of `OwnTextFields` from a submitted form. */
 export function ownTextsOf(fields: Record<string, string>): OwnTexts {
   const texts = Object.fromEntries(LANGUAGES.map(({ code }) => [code, fields[`text-${code}`]]));
   const { en: english, fr: french, ...translations } = texts;

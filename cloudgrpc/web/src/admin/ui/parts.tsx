@@ -1,4 +1,4 @@
-/** Headings, tables and lists that the console's pages share. */
+/** Headings, tables and lists shared by the admin console's pages. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural, t } from "../../lib/language.ts";
@@ -9,7 +9,7 @@ import { Icon } from "../../ui/parts.tsx";
 import { useLive } from "../lib/live.ts";
 import { ActionButton, Fault } from "./questions.tsx";
 
-/** A page, or with `isPart` a section of one. */
+/** A page with a title, or a section of a page if `isPart` is set. */
 export function Titled(
   { title, actions, isPart, children }: {
     title: string;
@@ -29,10 +29,10 @@ export function Titled(
   );
 }
 
-/** The class "titled" repeats the title in the cell where the table is narrow. */
+/** A table column. With the class "titled", each cell repeats the column's title when the table is narrow. */
 export type Column<T> = [title: string, cell: (row: T) => ComponentChildren, style?: string];
 
-/** The roles are explicit, because narrow tables are laid out as blocks. */
+/** A responsive table. It needs explicit ARIA roles because narrow tables are laid out as blocks. */
 export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; columns: Column<T>[] }): JSX.Element {
   if (!rows.length) return <Nothing />;
   return (
@@ -71,7 +71,7 @@ export function Nothing(): JSX.Element {
   return <p class="small quiet">{t("Nothing to show.")}</p>;
 }
 
-/** Data that is loaded again and again. An error stands above what is known. */
+/** Render periodically reloaded data. Errors appear above the last data that loaded successfully. */
 export function Live<T>({ of, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }): JSX.Element {
   return (
     <>
@@ -87,7 +87,7 @@ interface PagedProps<T> {
   children: (page: T) => ComponentChildren;
 }
 
-/** One page of a long list. Another filter begins at the first page. */
+/** A paginated list. Changing the filter goes back to the first page. */
 export function Paged<T extends { nextPageToken?: string }>(
   { read, filter = "", children }: PagedProps<T>,
 ): JSX.Element {
@@ -119,7 +119,7 @@ export function Paged<T extends { nextPageToken?: string }>(
   );
 }
 
-/** Names with their values, without the empty ones. */
+/** A list of names and values. Pairs with an empty value are omitted. */
 export function Pairs(
   { of, class: style = "pairs" }: { of: [string, ComponentChildren][]; class?: "pairs" | "sums" },
 ): JSX.Element {
@@ -137,7 +137,7 @@ export function Pairs(
   );
 }
 
-/** A row of `.items`, with its buttons as children. */
+/** A row in an `.items` list. Pass its buttons as children. */
 export function Item(
   { icon, tone = "", title, text, children }: {
     icon: string;
@@ -163,7 +163,7 @@ export function Badge({ of: [words, tone] }: { of: [string, string] }): JSX.Elem
   return <span class={`badge ${tone}`}>{words}</span>;
 }
 
-/** Some of `all` things, by name. */
+/** A truncated list of names, ending in "and N more". `all` is the total count. */
 export function Some({ names = [], all = 0 }: { names?: string[]; all?: number }): JSX.Element {
   return (
     <ul class="plain-list small">

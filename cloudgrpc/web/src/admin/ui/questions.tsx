@@ -1,4 +1,4 @@
-/** Ask before a change, make it, and say what happened. */
+/** Dialogs and buttons that confirm a change, apply it and report the result. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { isError } from "../../lib/api.ts";
@@ -14,11 +14,11 @@ export interface Question {
   title: string;
   lines?: (string | false | undefined)[];
   fields?: ComponentChildren;
-  /** What the operator must type, because something is lost permanently. */
+  /** The text that the admin must type to confirm an irreversible loss. */
   typed?: string;
   button: string;
   isLoss?: boolean;
-  /** Make the change. It may return a sentence to show, or a function that opens the next dialog. */
+  /** Apply the change. May return a message to show, or a function that opens the next dialog. */
   submit: (fields: Record<string, string>) => Promise<unknown>;
 }
 
@@ -34,12 +34,12 @@ function Asking(
   const answer = async (given: Record<string, string>) => {
     const result = await submit(given).catch(failed).finally(changed);
     close();
-    if (typeof result === "function") setTimeout(result); // once this dialog has given the focus back
+    if (typeof result === "function") setTimeout(result); // wait until this dialog has restored focus
     else toast(typeof result === "string" ? result : t("Done"));
   };
   const form = useRef<HTMLFormElement>(null);
   const failed = (error: unknown) => {
-    if (!form.current) toast(errorText(error)); // the dialog was closed meanwhile
+    if (!form.current) toast(errorText(error)); // the dialog has already been closed
     throw error;
   };
   return (
@@ -74,7 +74,7 @@ function Asking(
   );
 }
 
-/** Show something until it is closed. */
+/** Show an informational dialog with a Close button. */
 export function tell(title: string, content: ComponentChildren): void {
   openDialog((close) => (
     <>
@@ -102,7 +102,7 @@ interface ActionButtonProps {
   needs?: Operator["role"];
 }
 
-/** A button that only those see whose role allows it. */
+/** A button that's only shown to admins with the required role. */
 export function ActionButton(
   { name, run, class: extra = "", needs = "operate" }: ActionButtonProps,
 ): JSX.Element | null {

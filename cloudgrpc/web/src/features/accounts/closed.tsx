@@ -1,4 +1,4 @@
-/** A closed account, and how to open it again. */
+/** The page shown for a closed account, and the button that reopens it. */
 import type { JSX } from "preact";
 import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
@@ -11,7 +11,7 @@ import { toast } from "../../ui/dialogs.tsx";
 import { useWork } from "../../ui/forms.ts";
 import { refresh } from "../files/index.ts";
 
-/** In the place of every page that needs an open account. */
+/** Shown instead of any page that requires an open account. */
 export function ClosedPage(): JSX.Element {
   const at = account.value?.closesAt ?? "";
   return (

@@ -1,4 +1,4 @@
-/** The field for a mailed code, and asking for the mail again. */
+/** The input for an emailed code, and the button that resends the email. */
 import type { JSX, TargetedClipboardEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { errorText } from "../../lib/errors.ts";
@@ -20,7 +20,7 @@ function isWithoutMail(step: Step | undefined): boolean {
   return step?.caveat === "noMail" || step?.caveat === "pairing";
 }
 
-/** The body of a dialog that asks for a code. `step`: undefined until the code is sent. */
+/** The body of a dialog that asks for a code. `step` is undefined until the code has been sent. */
 export function CodeQuestion(
   { email, step, error }: { email: string; step: Step | undefined; error: unknown },
 ): JSX.Element {
@@ -53,7 +53,7 @@ export function CodeField(
     input.current?.focus();
     if (error) input.current?.select();
   }, [error]);
-  // The mail's line may be copied as a whole.
+  // The user may have copied the whole line from the email, so extract the code.
   const paste = (event: TargetedClipboardEvent<HTMLInputElement>) => {
     const digits = event.clipboardData?.getData("text").replace(/(\d)[\s-]+(?=\d)/g, "$1").match(/\b\d{6}\b/);
     if (!digits || hasLetters) return;
@@ -78,7 +78,7 @@ export function CodeField(
   );
 }
 
-/** When another mail can be sent, then a button for it. */
+/** A countdown until the email can be resent, followed by a resend button. */
 export function NewCode({ step }: { step: Step }): JSX.Element | null {
   const [now, setNow] = useState(Date.now());
   const [said, setSaid] = useState("");

@@ -1,4 +1,7 @@
-/** The step that waits for a mailed code. It outlasts the page, which a phone may discard while the mail is read. */
+/**
+ * The state of a flow that's waiting for an emailed code. It's kept in localStorage because a phone may discard the
+ * page while the user reads the email.
+ */
 import { signal } from "@preact/signals";
 import { call, isError } from "../../lib/api.ts";
 import { language } from "../../lib/language.ts";
@@ -6,22 +9,24 @@ import { CODE_STEP } from "../../lib/offline.ts";
 
 export interface Step {
   purpose: "signIn" | "close" | "changeAddress";
-  /** Where the code was sent. */
+  /** The email address that the code was sent to. */
   email: string;
-  /** When the next mail can be sent. */
+  /** The earliest time at which another email can be sent. */
   nextAt?: number;
-  /** Why the code may not be in the mailbox. */
+  /** The reason the code may not arrive in the user's inbox. */
   caveat?: "printed" | "forAccounts" | "noMail" | "pairing" | undefined;
-  /** The page to open after signing in. It stays in this browser. With it, the mail has a link. */
+  /** The page to open after signing in. It never leaves this browser. If set, the email includes a sign-in link. */
   path?: string;
-  /** By address. A code works only once, so its proof must outlast the questions that follow. */
+  /**
+   * Verification tokens by email address. A code only works once, so its token must be kept for the remaining steps.
+   */
   proofs?: Record<string, string>;
-  /** The address has no account yet. */
+  /** Whether the email address doesn't have an account yet. */
   isNew?: boolean;
   newEmail?: string;
 }
 
-/** The gateway sends the next mail after this time, unless it says otherwise. */
+/** The wait before another email can be sent, unless the gateway specifies a different one. */
 const RESEND_S = 30;
 const KEPT_MS = 30 * 60_000;
 
@@ -47,7 +52,7 @@ export function endStep(): void {
   step.value = undefined;
 }
 
-/** Send a code, and make this the step that waits. The gateway repeats a code that is still valid. */
+/** Send a code and save `next` as the pending step. If a code is still valid, the gateway reuses it. */
 export async function sendCode(next: Step): Promise<void> {
   const linkPath = next.path ? "/" : "";
   const sent = await call("AuthService/SendOTP", {
@@ -58,13 +63,17 @@ export async function sendCode(next: Step): Promise<void> {
   }).catch((error) => {
     if (!isError(error, "no_code_by_mail")) throw error;
   });
-  // The code of another device only signs in. All other purposes need the operator's link.
+  // A pairing code from another device only works for signing in. Anything else requires a link from an admin.
   if (!sent) return keepStep({ ...next, caveat: next.purpose === "signIn" ? "pairing" : "noMail" });
   const caveat = sent.isPrinted ? "printed" : sent.accountsOnly ? "forAccounts" : sent.waitS ? next.caveat : undefined;
   keepStep({ ...next, caveat, nextAt: Date.now() + (sent.waitS ?? RESEND_S) * 1000 });
 }
 
-/** Return the proof that the person owns the step's address. A code or link is spent only if none is kept. */
+/**
+ * Return a verification token that proves the user owns the step's email address.
+ *
+ * The code or link is only used up if there's no saved token.
+ */
 export async function prove(of: Step, secret: { otp: string } | { linkToken: string }): Promise<string> {
   const { email, proofs } = of;
   const proof = proofs?.[email] ?? (await call("AuthService/VerifyOTP", { email, ...secret })).verificationToken ?? "";
@@ -72,7 +81,7 @@ export async function prove(of: Step, secret: { otp: string } | { linkToken: str
   return proof;
 }
 
-/** Use proofs, and forget them if they have expired. */
+/** Await a request that uses verification tokens, and discard the tokens if they've expired. */
 export async function withProofs<T>(use: Promise<T>): Promise<T> {
   try {
     return await use;

@@ -1,4 +1,7 @@
-/** Say that the storage is nearly full, ends soon or has ended. A hidden note returns when its reason does. */
+/**
+ * A banner warning that storage is nearly full, expires soon or has expired. A dismissed banner reappears if the
+ * problem comes back.
+ */
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { day, daysLeft, size } from "../../lib/format.ts";
@@ -10,12 +13,12 @@ import { Icon, IconButton } from "../../ui/parts.tsx";
 
 interface Warning {
   text: string;
-  /** What is remembered when the note is hidden. Without it, the note stays. */
+  /** The value saved when the banner is dismissed. Without it, the banner can't be dismissed. */
   reason?: string;
   isRenewable?: boolean;
 }
 
-/** Return the most urgent warning, if there is one. */
+/** Return the most urgent storage warning, if any. */
 export function warning(): Warning | undefined {
   if (!storage.value) return;
   const { keptBytes, quotaBytes } = storage.value;
@@ -69,7 +72,7 @@ export function FullNote(): JSX.Element | null {
     localStorage.setItem(key, found?.reason ?? "");
     redraw({});
   };
-  // A reminder stays until it is hidden: a purchase that was begun may fail.
+  // Keep renewal reminders until they're explicitly dismissed, because the purchase may still fail.
   const seen = () => void (found?.isRenewable || dismiss());
   useLayoutEffect(() => {
     if (!isKnown) return;

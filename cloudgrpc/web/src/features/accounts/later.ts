@@ -1,4 +1,4 @@
-/** Signing in, the account, its access keys and its storage: what loads on demand. */
+/** Lazily loaded exports for sign-in, the account, access keys and storage. */
 export { AccountPage } from "./account/account.tsx";
 export { ClosedPage } from "./closed.tsx";
 export { ConnectPage } from "./connect/connect.tsx";

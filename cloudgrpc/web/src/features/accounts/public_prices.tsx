@@ -1,4 +1,4 @@
-/** What storage costs, for visitors of the sign-in page. Nothing appears where nothing is sold. */
+/** Storage prices for visitors to the sign-in page. Renders nothing if the site doesn't sell storage. */
 import { Fragment, type JSX } from "preact";
 import { call } from "../../lib/api.ts";
 import { lasting, money, size } from "../../lib/format.ts";

@@ -1,7 +1,11 @@
-/** The link in a mail or from an operator, and the page that signing in opens. */
+/** Helpers for sign-in links (emailed or created by an admin), and for choosing the page to open after signing in. */
 import { NO_MAIL_ENDING, start } from "../../lib/session.ts";
 
-/** Return the token in the fragment of a link. Anybody can write one, so it does not say which page opens. */
+/**
+ * Extract the token from a sign-in link's fragment.
+ *
+ * Anyone can craft a link, so the link doesn't control which page opens.
+ */
 export function linkIn(fragment: string): string | undefined {
   return /^#[\w-]*\.(\w+)$/.exec(fragment)?.[1];
 }
@@ -11,7 +15,7 @@ export interface OperatorLink {
   code: string;
 }
 
-/** Read the fragment of an operator's link. The gateway accepts the code only together with its address. */
+/** Parse the fragment of an admin's sign-in link. The gateway only accepts the code with its email address. */
 export function operatorLinkIn(fragment: string): OperatorLink | undefined {
   const fields = new URLSearchParams(fragment.slice(1));
   const email = fields.get("for");
@@ -19,18 +23,18 @@ export function operatorLinkIn(fragment: string): OperatorLink | undefined {
   return email && code ? { email, code } : undefined;
 }
 
-/** Return the address for what was typed. A user name stands for an address that takes no mail. */
+/** Convert user input to an email address. A username maps to an address that can't receive email. */
 export function addressOf(typed: string): string {
   const name = typed.trim().toLowerCase();
   return name.includes("@") ? name : name + NO_MAIL_ENDING;
 }
 
-/** Return whether no code can be mailed to this address. */
+/** Return true if codes can't be emailed to this address. */
 export function hasNoMail(email = ""): boolean {
   return !!start.hasNoCodes || email.endsWith(NO_MAIL_ENDING);
 }
 
-/** Return the address that the person is at. Its fragment may hold an invitation. */
+/** Return the current path, including the query and the fragment, which may contain an invitation. */
 export function here(): string {
   const { pathname, search, hash } = location;
   return pathname === "/signin" ? "/" : pathname.replace(/^\/+/, "/") + search + hash;

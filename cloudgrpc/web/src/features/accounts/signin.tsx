@@ -1,4 +1,4 @@
-/** Sign-in and enrolment by a code, link or passkey: as a page, and as a dialog when a session ends. */
+/** Sign-in and sign-up with a code, link or passkey. Shown as a page, or as a dialog when a session has ended. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ApiError, call, isError } from "../../lib/api.ts";
@@ -38,10 +38,10 @@ function whoJoins(): Message {
 const Help = lazyView<typeof import("../help/later.ts")>("HelpPage");
 const TermsText = lazyView<typeof import("../notices/later.ts")>("TermsPage");
 const StopMails = lazyView<typeof import("../notices/later.ts")>("StopMailsPage");
-/** Tells the other tabs who has signed in, because a mail's link opens a new one. */
+/** A channel for telling other tabs who has signed in, since an emailed link opens in a new tab. */
 const tabs = new BroadcastChannel("signed in");
 
-/** All that a stranger sees, and the page of a mail's link. */
+/** The only page that signed-out visitors see, and the target of emailed sign-in links. */
 export function SignInPage(): JSX.Element {
   const { place } = address.value;
   const step = stepOf("signIn");
@@ -176,11 +176,16 @@ function AddressField({ label, email, error }: { label: string; email: string; e
   );
 }
 
-/** Ask for the code. A link asks for the address instead, which it does not hold: see `sign_in_link` of the gateway. */
+/**
+ * Ask for the code or, if the user followed a link, for their email address.
+ *
+ * Links don't contain the address: see the gateway's `sign_in_link`.
+ */
 function ProofStep({ step, link }: { step: Step | undefined; link: string | undefined }): JSX.Element {
   const work = useWork();
   const isProved = !!step?.proofs?.[step.email];
-  // A link, and an installed page that the phone has closed, start at "/".
+  // Use the saved path if we're at "/", which is where sign-in links start, as does an installed app that the phone has
+  // closed.
   const path = (here() === "/" ? step?.path : undefined) ?? here();
   const submit = submitted(({ email = step?.email ?? "", code, name, stays, version }) =>
     work.run(async () => {
@@ -196,8 +201,9 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
         if (!isError(error, "account_unknown")) throw error;
         return keepStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
       }
-      if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {}); // or a note asks again
-      if (hasPasskey()) choose(""); // it did not help, so offer a new one
+      // on failure, a banner asks again
+      if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {});
+      if (hasPasskey()) choose(""); // the passkey wasn't used, so offer a new one
       tabs.postMessage(email.trim().toLowerCase());
       enter(path);
     })
@@ -248,7 +254,7 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
   );
 }
 
-/** Only the button spends the link, so a messenger that opens it for a preview does not. */
+/** Sign in with an admin's link. Only the button uses it up, so a messaging app's link preview doesn't. */
 function OperatorLinkStep({ link: { email, code } }: { link: OperatorLink }): JSX.Element {
   const work = useWork();
   const submit = submitted(({ stays }) =>
@@ -292,15 +298,15 @@ function StaysField({ email }: { email: string | undefined }): JSX.Element {
   );
 }
 
-/** Show the drive at this address. It replaces a link's page in the tab's history. */
+/** Open the web app at `path`, replacing the sign-in link's entry in the tab's history. */
 function enter(path: string): void {
   endStep();
-  if (isSignedIn.value) return location.replace(path); // nothing of the account before may stay
+  if (isSignedIn.value) return location.replace(path); // clear the previous account's state
   go(path, { replace: true });
   isSignedIn.value = true;
 }
 
-/** Return how to stop listening. */
+/** Call `run` when another tab signs in. Return a function that removes the listener. */
 function whenSignedInElsewhere(run: (email: string) => unknown): () => void {
   const listener = ({ data }: MessageEvent) => run(data);
   tabs.addEventListener("message", listener);
@@ -330,7 +336,7 @@ function NameField({ error }: { error: unknown }): JSX.Element {
   );
 }
 
-/** Let the person sign in again over the page. Fails if they close the dialog, or if nobody knows who they were. */
+/** Ask the user to sign in again in a dialog. Throws if they close it or the previous account is unknown. */
 export async function signInByDialog(): Promise<void> {
   const email = account.value?.email;
   const isDone = email && await openDialog<boolean>((close) => <AgainDialog email={email} close={close} />);
@@ -352,7 +358,7 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
   const isByPasskey = hasPasskey() && !step;
   useEffect(() => {
     if (isByPasskey) return;
-    // Not before somebody looks: a forgotten tab must not send mails.
+    // Wait until the tab is visible, so that a forgotten tab doesn't send emails.
     const begin = () => {
       if (document.hidden) return;
       document.removeEventListener("visibilitychange", begin);

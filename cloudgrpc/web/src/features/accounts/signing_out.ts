@@ -1,4 +1,4 @@
-/** Signing out deletes what the device keeps, so it asks first if a text is unsaved. */
+/** Signing out deletes the data stored on the device, so ask for confirmation if there are unsaved drafts. */
 import { inDrafts } from "../../lib/database.ts";
 import { listed } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";

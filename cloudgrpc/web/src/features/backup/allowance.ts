@@ -1,14 +1,14 @@
-/** Whether the person's choices allow sending now: the kind of connection, and the megabytes of the day. */
+/** Checks whether the user's data saver settings (Wi-Fi only, daily limit) currently allow uploading. */
 import { signal } from "@preact/signals";
 import { choices } from "./choices.ts";
 
 export const MEGABYTE = 1 << 20;
 const STORED = "backup-sent";
 
-/** Chrome on Android tells the type. Other browsers have none. */
+/** The network connection. Chrome on Android reports its type; other browsers don't. */
 export const { connection } = navigator as { connection?: EventTarget & { type?: string } };
 
-/** The bytes that backups have sent today. */
+/** The number of bytes uploaded by backups today. */
 export const sentToday = signal(read());
 
 export function lacksWifi(): boolean {
@@ -20,7 +20,7 @@ export function fitsToday(bytes: number): boolean {
   return !dailyMegabytes || sentToday.value + bytes <= dailyMegabytes * MEGABYTE;
 }
 
-/** Count bytes, and notice those of other tabs and a new day. */
+/** Add to today's byte count, picking up other tabs' usage and resetting on a new day. */
 export function spend(bytes: number): void {
   sentToday.value = Math.max(0, read() + bytes);
   localStorage.setItem(STORED, JSON.stringify({ [today()]: sentToday.value }));

@@ -1,9 +1,12 @@
-/** How the person wants photos to be sent. The choices belong to this device, whose data they save. */
+/**
+ * The user's photo upload settings. They're stored per device, since their purpose is to reduce that device's data
+ * usage.
+ */
 import { signal } from "@preact/signals";
 
 export interface Choices {
   isSmaller: boolean;
-  /** 0 for no limit. */
+  /** The daily upload limit, or 0 for no limit. */
   dailyMegabytes: number;
   isWifiOnly: boolean;
 }

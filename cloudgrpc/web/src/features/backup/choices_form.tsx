@@ -1,4 +1,4 @@
-/** The choices that save data. */
+/** The data saver settings form. */
 import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
@@ -7,13 +7,13 @@ import { connection, MEGABYTE, sentToday } from "./allowance.ts";
 import { choices, choose } from "./choices.ts";
 import { positionHint } from "./parts.tsx";
 
-const DAILY_MEGABYTES = [5, 10, 30, 100, 300, 1024]; // at least a chunk, or no video could be sent
+const DAILY_MEGABYTES = [5, 10, 30, 100, 300, 1024]; // at least one chunk, or videos could never upload
 
 export function ChoicesForm(): JSX.Element {
   const { dailyMegabytes, isWifiOnly } = choices.value;
   return (
     <section>
-      {/* Translators: This means to use less mobile data. */}
+      {/* Translators: Settings for using less mobile data. */}
       <h2>{t("Data saver")}</h2>
       <fieldset class="choices">
         <legend class="sr">{t("Quality")}</legend>
@@ -31,7 +31,7 @@ export function ChoicesForm(): JSX.Element {
         />
       </fieldset>
       <div class="options">
-        {/* Translators: This is the most data to send in one day. */}
+        {/* Translators: The maximum amount of data to upload per day. */}
         <Option label={t("Daily limit")}>
           {(id) => (
             <select

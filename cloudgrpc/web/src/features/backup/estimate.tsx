@@ -1,4 +1,4 @@
-/** What sending some files will take of the person's data and storage. */
+/** An estimate of how much data and storage an upload will use. */
 import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
@@ -13,11 +13,11 @@ import { bytesOf, smallerBytes } from "./smaller.ts";
 
 interface Sending {
   files: File[];
-  /** This many of the files are photos. The others accompany them. */
+  /** The number of photos in `files`. The remaining files accompany the photos. */
   photoCount: number;
-  /** This many further photos are in the drive already. */
+  /** The number of additional photos that are already in the drive. */
   presentCount: number;
-  /** Whether smaller copies will be sent. */
+  /** Whether smaller copies will be uploaded instead of the originals. */
   isSmaller: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Read the folders of this device: one that the person chooses, and those that the browser can open again. */
+/** Reads folders on this device: either one that the user picks, or remembered folders that the browser can reopen. */
 import { isPhoto } from "../../lib/kinds.ts";
 import { randomId } from "../../lib/random.ts";
 import { chosen, inWorker, itemOf } from "../transfers/index.ts";
@@ -9,16 +9,16 @@ const READS_AT_ONCE = 16;
 
 const browser = globalThis as { showDirectoryPicker?(options: { id: string; startIn: string }): Promise<Handle> };
 
-/** A folder with all files in and below it, as they were at its `readAt`. */
+/** A folder and all its files, including those in subfolders, as of `folder.readAt`. */
 export interface Read {
   folder: Folder;
   items: Item[];
 }
 
-/** This is told how many files have been found. */
+/** A callback that receives the number of files found so far. */
 type Progress = (count: number) => void;
 
-/** Let the person choose a folder. Returns nothing if she cancels. Raises: DOMException. */
+/** Let the user pick a folder. Return undefined if they cancel. Raises: DOMException. */
 export async function chooseFolder(progress: Progress = () => {}): Promise<Read | undefined> {
   if (browser.showDirectoryPicker) {
     const handle = await browser.showDirectoryPicker({ id: "camera", startIn: "pictures" })
@@ -31,18 +31,18 @@ export async function chooseFolder(progress: Progress = () => {}): Promise<Read 
   return { folder: { key: await keyOf(name), name, readAt: Date.now() }, items };
 }
 
-/** Ask the person to let the page read a remembered folder again. Browsers ask only just after a press. */
+/** Request permission to read a remembered folder again. Browsers only prompt right after a click or tap. */
 export async function askPermission({ handle }: Folder): Promise<void> {
   await handle?.requestPermission().catch(() => {});
 }
 
-/** Read a remembered folder as it is now. Returns nothing if it has no handle or permission, or if it is gone. */
+/** Rescan a remembered folder. Return undefined if it's gone, or if there's no handle or permission. */
 export async function readAgain(folder: Folder, progress: Progress = () => {}): Promise<Read | undefined> {
   const handle = await permittedHandle(folder);
   return handle && await read(folder.key, handle, progress).catch(() => undefined);
 }
 
-/** Count the wanted photos that the remembered folders have gained. It needs no connection. */
+/** Count the new photos in the remembered folders, excluding unwanted ones. Works offline. */
 export async function countNew(): Promise<number> {
   let count = 0;
   for (const folder of await recall()) {
@@ -57,7 +57,11 @@ export async function countNew(): Promise<number> {
   return count;
 }
 
-/** A file is read only if the person has declined any photo. One that cannot be read counts as wanted. */
+/**
+ * Check whether the user has marked a file as unwanted.
+ *
+ * The file is only read if at least one photo has been marked. An unreadable file counts as wanted.
+ */
 async function isUnwanted(handle: FileSystemFileHandle): Promise<boolean> {
   if (!unwantedMarks.value.size) return false;
   const mark = await handle.getFile().then((file) => inWorker("mark", file)).catch(() => undefined);
@@ -74,16 +78,20 @@ export function newItem(file: File, path: string): Item {
 
 function asideOf(file: File, path: string): Item["aside"] {
   if (isHidden(path)) return "hidden";
-  // A file that she has chosen singly is wanted, whatever its kind.
+  // A file that the user picked individually is always included, whatever its type.
   return path.includes("/") && !isPhoto(file) ? "other" : undefined;
 }
 
-/** Android hides its thumbnails and its own trash behind names with a dot. */
+/** Android keeps its thumbnails and its own trash under names that start with a dot. */
 function isHidden(path: string): boolean {
   return /(^|\/)\./.test(path);
 }
 
-/** Return the key under which a chosen folder is remembered, or a new one. Without two handles, the name must decide. */
+/**
+ * Return the key of the matching remembered folder, or a new key if there isn't one.
+ *
+ * If either folder has no handle, they're matched by name alone.
+ */
 async function keyOf(name: string, handle?: Handle): Promise<string> {
   for (const known of await recall()) {
     if (known.name !== name) continue;
@@ -98,7 +106,7 @@ async function permittedHandle({ handle }: Folder): Promise<Handle | undefined> 
   return permission === "granted" ? handle : undefined;
 }
 
-/** Raises: DOMException, if the folder is gone. */
+/** Scan a folder recursively. Raises: DOMException, if the folder no longer exists. */
 async function read(key: string, handle: Handle, progress: Progress): Promise<Read> {
   progress(0);
   const folder = { key, name: handle.name, readAt: Date.now(), handle };

@@ -1,4 +1,7 @@
-/** "Free up my phone": up to which day the phone's own files may go. It promises only what it has just read. */
+/**
+ * The "Free up my phone" page, which shows the date up to which files can be deleted from the phone. It only vouches
+ * for files that it has just scanned.
+ */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
@@ -35,12 +38,12 @@ const OBSTACLES: Record<string, Message> = {
 };
 
 interface FreshCheck {
-  /** This is undefined while the check runs. */
+  /** The result, or undefined while the check is running. */
   check: Check | undefined;
   error: unknown;
   doneShare: number;
   restart(): void;
-  /** Get the permission for an unread folder, or let the person choose it again, and then restart. */
+  /** Request permission for an unread folder, or let the user pick it again, then restart the check. */
   open(folder: Folder): Promise<void>;
 }
 
@@ -58,7 +61,7 @@ export function Freeing(): JSX.Element {
   );
 }
 
-/** Say that this drive can promise nothing, before the person spends time and data on a folder. */
+/** Warn that this server can't guarantee safe deletion, before the user spends time and data on a folder. */
 function NoPromise(): JSX.Element | null {
   const { data } = useLoaded(() => call("UploadService/CheckBackup", { withDurability: true }));
   if (!data?.obstacles?.includes("no_remote_node")) return null;
@@ -70,7 +73,7 @@ function NoPromise(): JSX.Element | null {
   );
 }
 
-/** Check the phone now, and whenever the person returns from another app, where she may have changed photos. */
+/** Check the phone now, and whenever the user returns from another app, where they may have changed photos. */
 function useFreshCheck(): FreshCheck {
   const [round, setRound] = useState(0);
   const [doneShare, setDoneShare] = useState(0);
@@ -83,13 +86,13 @@ function useFreshCheck(): FreshCheck {
     stop.current.abort();
     stop.current = new AbortController();
     setDoneShare(0);
-    // Whole percents spare drawing the page again for each file.
+    // Round down to a whole percentage to avoid re-rendering for every file.
     return checkPhone(chosenReads, (share) => setDoneShare(Math.floor(100 * share) / 100), stop.current.signal);
   }, round);
 
   useEffect(() => {
     const followVisibility = () => {
-      // On a phone, the dialog for choosing a folder hides the page too. The folders chosen before it stay valid.
+      // On a phone, the folder picker also hides the page. In that case, the folders picked earlier are still valid.
       if (document.hidden && !isChoosing.current) chosenReads.clear();
       if (document.hidden) return;
       isChoosing.current = false;
@@ -182,7 +185,7 @@ function Statement({ files, readAt, obstacles }: Check): JSX.Element {
   );
 }
 
-/** Say what she may delete, with every exception beside it. */
+/** Tell the user what they can delete, along with any exceptions. */
 function Permission({ verdict, lastDay }: { verdict: Verdict<CheckedFile>; lastDay: Date }): JSX.Element {
   const { deletable, albums, unwanted } = verdict;
   const facts = { folder: listed(albums), day: day(lastDay) };
@@ -321,7 +324,7 @@ function Unwanted({ files }: { files: CheckedFile[] }): JSX.Element {
   );
 }
 
-/** `isUnwanted` is what a press makes of the file. */
+/** A button that marks or unmarks a file as unwanted. `isUnwanted` is the state that clicking it sets. */
 function WantButton({ file, isUnwanted }: { file: CheckedFile; isUnwanted: boolean }): JSX.Element {
   const text = t(isUnwanted ? "Mark as unwanted" : "Keep this one");
   return (

@@ -1,4 +1,4 @@
-/** Backing up a phone: what a first visit needs. */
+/** The parts of phone backup that are needed on the initial page load. */
 import { BACKUP_FOLDER, UNFINISHED_BACKUP } from "../../lib/offline.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import type { UploadItem } from "../transfers/index.ts";
@@ -6,13 +6,17 @@ import { isTakeout } from "./takeout/recognizing.ts";
 
 export { UnsentNote } from "./news.tsx";
 
-/** Go on with a backup that an earlier visit has left, and look for new photos in the remembered folders. */
+/** Resume any backup interrupted on an earlier visit, and look for new photos in the remembered folders. */
 export function resumeBackup(): void {
   if (!localStorage.getItem(UNFINISHED_BACKUP) && !localStorage.getItem(BACKUP_FOLDER)) return;
   withLater<typeof import("./later.ts")>((later) => later.resumeBackup());
 }
 
-/** Offer to import a Google Takeout, whose ordinary upload would repeat photos. Upload all other files at once. */
+/**
+ * Offer to import a Google Takeout export, or upload any other files immediately.
+ *
+ * Uploading a Takeout export as ordinary files would create duplicate photos.
+ */
 export function importOrUpload(items: UploadItem[], upload: () => void): void {
   if (isTakeout(items)) withLater<typeof import("./later.ts")>((later) => later.planImport(items, upload));
   else upload();

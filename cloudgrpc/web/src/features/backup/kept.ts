@@ -1,19 +1,19 @@
 /**
- * Keep the next files of a backup in the browser, so that it goes on after a restart. A page cannot open the phone's
- * files again by itself, and copies of all of them would fill the phone.
+ * Stores copies of a backup's next files in the browser, so that the backup can resume after a restart. A page can't
+ * reopen the phone's files by itself, and copying all of them would fill up the phone.
  */
 import { inKeptFiles, type KeptFile } from "../../lib/database.ts";
 
 const MAX_BYTES = 300 << 20;
-const STEP_BYTES = 16 << 20; // in one transaction: a reload loses that step, and one for each file is too slow
+const STEP_BYTES = 16 << 20; // per transaction: a reload loses the current one, but one per file is too slow
 
 export interface Item extends KeptFile {
-  /** Whether the browser has a copy. */
+  /** Whether the browser has stored a copy. */
   isKept?: boolean;
-  /** It lies in a folder that the page can read again, so it needs no copy. */
+  /** Whether the file is in a folder that the page can reopen, in which case it doesn't need a copy. */
   isInFolder?: boolean;
   isUnreadable?: boolean;
-  /** Why it is sent only on request: it is no photo, or it is hidden. */
+  /** The reason the file is only uploaded on request: it isn't a photo, or it's hidden. */
   aside?: "other" | "hidden" | undefined;
 }
 
@@ -24,7 +24,11 @@ export async function keptItems(): Promise<Item[]> {
 
 let writing: Promise<unknown> = Promise.resolve();
 
-/** Keep as many of the first items as fit, and note that the person wants them sent. `items` may change meanwhile. */
+/**
+ * Store copies of as many of the first items as fit, and mark them as confirmed for upload.
+ *
+ * `items` may change while this runs.
+ */
 export function keepFirst(items: ReadonlySet<Item>): Promise<unknown> {
   return writing = writing.then(async () => {
     if ([...items].every(({ isInFolder }) => isInFolder)) return;
@@ -42,7 +46,7 @@ export function keepFirst(items: ReadonlySet<Item>): Promise<unknown> {
       const step = wanted.splice(0, end + 1 || wanted.length).filter((item) => items.has(item));
       const kept = step.map(({ key, file, path }): KeptFile => ({ key, file, path, isConfirmed: true }));
       const isStored = await inKeptFiles("readwrite", (store) => kept.map((each) => store.put(each)).pop());
-      if (step.length && !isStored) return; // the phone is full
+      if (step.length && !isStored) return; // the phone's storage is full
       for (const item of step) item.isKept = item.isConfirmed = true;
     }
   });

@@ -1,4 +1,4 @@
-/** Backing up a phone: what loads on demand. */
+/** The lazily loaded parts of phone backup. */
 export { BackupPage } from "./page.tsx";
 export { resumeBackup } from "./running.ts";
 export { planImport } from "./takeout/importing.ts";

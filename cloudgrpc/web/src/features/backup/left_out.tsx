@@ -1,10 +1,10 @@
-/** Name the files that were not sent, by their reasons. */
+/** Lists the files that weren't uploaded, grouped by reason. */
 import type { JSX } from "preact";
 import { msg, plural, translate } from "../../lib/language.ts";
 import { Button, Note } from "./parts.tsx";
 import { having, type Photo, type State } from "./survey.ts";
 
-/** Why files were left out, and how they are sent after all. */
+/** The reasons for skipping files, each with its message and the label of any button that uploads them anyway. */
 const LEFT_OUT = [
   ["absent", "warning", plural("{n} item wasn't uploaded.", "{n} items weren't uploaded."), msg("Try again")],
   [
@@ -54,7 +54,7 @@ const LEFT_OUT = [
   ],
 ] as const;
 
-/** With `send`, a reason has a button that sends its files after all. */
+/** List the skipped files. If `send` is given, add buttons for uploading them anyway. */
 export function LeftOut(
   { photos, send }: { photos: Photo[]; send?: ((state: State) => void) | undefined },
 ): JSX.Element {

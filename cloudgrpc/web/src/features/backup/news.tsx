@@ -1,4 +1,4 @@
-/** What other views say about this phone's backup. */
+/** The backup reminder shown in other views. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { plural, t } from "../../lib/language.ts";
@@ -6,7 +6,7 @@ import { address } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 
-/** How many photos the remembered folders have gained, or a closed page has left unsent. */
+/** The number of photos that are new in the remembered folders, or weren't uploaded before the page was closed. */
 export const unsent = signal(0);
 
 export function UnsentNote(): JSX.Element | null {

@@ -1,22 +1,24 @@
 /**
- * Hide the backed-up folders that have a file `.nomedia`, as the phone's gallery does.
+ * Hides backed-up folders that contain a `.nomedia` file, as the phone's gallery does.
  *
- * A backup sends no hidden files, so the drive cannot see that file itself.
+ * Backups skip hidden files, so the server can't see that file for itself.
  */
 import { call } from "../../lib/api.ts";
 import { folderOf, nameOf } from "../transfers/index.ts";
 
-/** These paths of folders are still to be hidden. A folder exists only once its first photo has arrived. */
+/**
+ * The paths of folders that still need to be hidden. A folder doesn't exist until its first photo has been uploaded.
+ */
 const waiting = new Set<string>();
 
-/** Note the folders to hide, given the paths that all chosen files would have in the drive. */
+/** Queue the `.nomedia` folders to be hidden, given the destination paths of all the selected files. */
 export function noteNoMedia(paths: string[]): void {
-  // The backup's own top folder is never hidden.
+  // Never hide the backup's top-level folder.
   const markers = paths.filter((path) => nameOf(path) === ".nomedia" && folderOf(path).includes("/"));
   for (const marker of markers) hide(folderOf(marker));
 }
 
-/** Hide the noted folders above a file that has just arrived. */
+/** Hide any pending folders that contain a newly uploaded file. */
 export function hideFoldersAbove(path: string): void {
   for (const folder of [...waiting]) {
     if (path.startsWith(`${folder}/`)) hide(folder);
@@ -30,6 +32,6 @@ async function hide(path: string): Promise<void> {
     await call("FileService/SetHidden", { fileIds: [folder?.folderId ?? ""], isHidden: true, keepsChoice: true });
     waiting.delete(path);
   } catch {
-    // The folder's next photo tries again, and so does the next backup.
+    // This is retried when the folder's next photo is uploaded, and on the next backup.
   }
 }

@@ -1,4 +1,6 @@
-/** "Back up this phone": choose photos, see what sending them takes, and how it went. */
+/**
+ * The "Back up this phone" page, where the user picks photos, reviews the data and storage needed, and sees the result.
+ */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { isOnline } from "../../lib/api.ts";
@@ -51,7 +53,7 @@ export function BackupPage(): JSX.Element {
 }
 
 function Backup(): JSX.Element {
-  const userId = account.value?.userId; // not before it is known: the files of another account must go first
+  const userId = account.value?.userId; // wait for this: another account's files must be cleared first
   useEffect(() => void (userId && selectWaiting()), [userId]);
   const running = !selection.value && !!tally.value?.left && tally.value;
   return (
@@ -92,7 +94,7 @@ function Backup(): JSX.Element {
 
 function Start(): JSX.Element {
   const canReadAgain = remembered.value.some(({ handle }) => handle);
-  // A person who has chosen smaller copies need not be told that the drive has only those.
+  // If the user chose smaller copies, there's no need to point out that the drive only has smaller copies.
   const unexpected = leftOut.value.filter(({ state }) => state !== "smaller" || !choices.value.isSmaller);
   return (
     <>
@@ -129,7 +131,7 @@ function Start(): JSX.Element {
   );
 }
 
-/** The remembered folders. Each has its own date, because the page may have been able to read only some of them. */
+/** List the remembered folders. Each has its own date, because only some of them may have been readable. */
 function Folders(): JSX.Element | null {
   if (!remembered.value.length) return null;
   return (

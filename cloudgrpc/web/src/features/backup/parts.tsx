@@ -1,4 +1,4 @@
-/** What the views of a backup share. */
+/** Components and helpers shared by the backup views. */
 import type { ComponentChildren, JSX } from "preact";
 import { plural, t } from "../../lib/language.ts";
 import { FileName, Icon } from "../../ui/parts.tsx";
@@ -8,12 +8,12 @@ import { nameOf } from "../transfers/index.ts";
 const MAX_NAMES = 200;
 const OPEN_NAMES = 5;
 
-/** A device with a mouse is taken for a computer, and is not called a phone. */
+/** Return the page title. A device with a mouse is assumed to be a computer, so it isn't called a phone. */
 export function backupTitle(): string {
   return t(HAS_MOUSE ? "Back up photos" : "Back up this phone");
 }
 
-/** A state, the files that it concerns, and its way out. */
+/** A status message, with the affected files and an action that resolves it. */
 export function Note(
   { kind = "", icon, paths = [], action, children }: {
     kind?: string;
@@ -79,7 +79,7 @@ export function Progress({ name, share }: { name: string; share: number }): JSX.
   );
 }
 
-/** Android gives a page some photos without their position, and the page cannot tell which. */
+/** Return a warning for Android, which strips the location from some photos without telling the page which. */
 export function positionHint(): string {
   return /Android/.test(navigator.userAgent) ? t("Android may remove a photo's location before it's uploaded.") : "";
 }

@@ -1,7 +1,7 @@
 /**
- * Gather the facts for "Free up my phone": read every remembered folder, and ask the drive about each file.
+ * Gathers the data for "Free up my phone" by scanning every remembered folder and checking each file with the server.
  *
- * Nothing is taken from an earlier visit, because photos may have been edited or received since.
+ * Nothing is reused from earlier visits, because photos may have been edited or received since then.
  */
 import { isPhoto } from "../../lib/kinds.ts";
 import { refreshStorage } from "../../lib/session.ts";
@@ -11,7 +11,8 @@ import { type Folder, recall } from "./remembered.ts";
 import { compare, each, type Photo, READS_AT_ONCE, type State } from "./survey.ts";
 import { type Dates, datesOf, type JudgedFile } from "./verdict.ts";
 
-// The gallery may show an unreadable file on any day. So it gets a date before that of any tag, and holds all days back.
+// The gallery could show an unreadable file under any date. Dating it earlier than any possible date tag means that no
+// day is reported as safe to delete.
 const UNKNOWN_DATE: Dates = { earliestMs: Date.UTC(1800, 0, 1), likelyMs: Date.UTC(1800, 0, 1) };
 
 export interface CheckedFile extends JudgedFile {
@@ -21,17 +22,22 @@ export interface CheckedFile extends JudgedFile {
 
 export interface Check {
   folders: Folder[];
-  /** If the page could not read one of the folders, it checks no file: the gallery mixes their photos. */
+  /**
+   * The folders that couldn't be read. If there are any, no files are checked, because the gallery mixes photos from
+   * different folders.
+   */
   unread: Folder[];
   files: CheckedFile[];
   readAt: number;
-  /** The gateway's codes for what keeps new files from becoming safe until the operator acts. */
+  /** The gateway's codes for problems that an admin must fix before new files can become safe. */
   obstacles: string[];
 }
 
 /**
- * `chosenReads` has, by their keys, the folders that the person has just chosen because they have no handle.
- * `progress` is told the share of the work that is done. Raises: ApiError, and what `signal` was aborted with.
+ * Scan the remembered folders and check whether each file is safely backed up.
+ *
+ * `chosenReads` contains the folders that the user has just picked again because they have no handle, by folder key.
+ * `progress` receives the fraction of the work completed. Raises: ApiError, or the abort reason of `signal`.
  */
 export async function checkPhone(
   chosenReads: ReadonlyMap<string, Read>,
@@ -49,7 +55,8 @@ export async function checkPhone(
   const readAt = Math.min(Date.now(), ...reads.map(({ folder }) => folder.readAt));
   const items = unread.length ? [] : reads.flatMap((read) => read.items).filter(({ aside }) => aside !== "hidden");
 
-  // Dating is the first half of the work. The drive is asked last, so that its answer is the most recent fact.
+  // Reading the dates is the first half of the work. Query the server last, so that its response is as fresh as
+  // possible.
   const dates = new Map<File, Dates>();
   await each(items, READS_AT_ONCE, signal, async ({ file, isUnreadable }) => {
     dates.set(file, isUnreadable ? UNKNOWN_DATE : await dateOf(file));

@@ -1,4 +1,4 @@
-/** The screen of a running backup. It takes the place of the list of uploads. */
+/** The progress screen for a running backup, shown instead of the upload list. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../lib/api.ts";
@@ -12,7 +12,7 @@ import { sentToday } from "./allowance.ts";
 import { Button, Note, Progress } from "./parts.tsx";
 import { setPaused, type Tally, uploads } from "./running.ts";
 
-const SHOWN_MS = 1500; // decoding every photo would slow a cheap phone down
+const SHOWN_MS = 1500; // decoding every photo would slow down a low-end phone
 const MAX_SHOWN_BYTES = 16 << 20;
 
 export function Running({ tally }: { tally: Tally }): JSX.Element {
@@ -65,7 +65,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
       {open.length > 0 && (
         <>
           <dl>
-            {/* Translators: This is what remains to be sent. */}
+            {/* Translators: The amount of data left to upload. */}
             <dt>{t("Remaining")}</dt>
             <dd>
               {size(open.reduce((bytes, { file, kept }) => bytes + file.size - kept, 0))}
@@ -87,7 +87,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
   );
 }
 
-/** The photo that is going, from the phone's own file: it costs no data. */
+/** A preview of the photo being uploaded. It comes from the local file, so it doesn't use any data. */
 function Going({ file: newest }: { file: File }): JSX.Element {
   const [file, setFile] = useState(newest);
   const [url, setUrl] = useState("");

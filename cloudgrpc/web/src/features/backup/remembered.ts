@@ -1,41 +1,47 @@
-/** What this browser remembers between backups: the folders that were backed up, and the photos that are not wanted. */
+/** State that this browser keeps between backups: the backed-up folders and the photos marked as unwanted. */
 import { signal } from "@preact/signals";
 import { inBackupFolders, inUnwantedPhotos } from "../../lib/database.ts";
 import { BACKUP_FOLDER, LAST_BACKUP } from "../../lib/offline.ts";
 
-/** TypeScript lacks the parts that only Chrome has. */
+/** Adds the Chrome-only methods that are missing from TypeScript's types. */
 export interface Handle extends FileSystemDirectoryHandle {
   queryPermission(): Promise<PermissionState>;
   requestPermission(): Promise<PermissionState>;
 }
 
-/** A folder of this device. */
+/** A folder on this device. */
 export interface Folder {
   key: string;
   name: string;
   readAt: number;
-  /** Only some browsers give a handle, by which the page can open the folder again. */
+  /** A handle for reopening the folder. Only some browsers provide one. */
   handle?: Handle | undefined;
 }
 
 export interface Remembered extends Folder {
-  /** The folder had these files when the person last agreed to send it. They say nothing about its files of today. */
+  /** The files in the folder when the user last confirmed a backup. Its contents may have changed since. */
   paths: string[];
-  /** This is the `readAt` of the folder's last backup that ended without a missed file. */
+  /** The `readAt` of the folder's last backup that finished with no missed files. */
   backedUpAt?: number | undefined;
 }
 
-/** Version 0.4.0 remembered one folder, in this form. */
+/** The format used by version 0.4.0, which only remembered one folder. */
 interface EarlierRecord extends Folder {
   entries: { path: string }[];
 }
 
 export const remembered = signal<Remembered[]>([]);
 
-/** The marks of the photos that the person wants neither sent nor kept. A photo that is edited gets another mark. */
+/**
+ * The marks (fingerprints) of photos that the user doesn't want to upload or keep. Editing a photo changes its mark.
+ */
 export const unwantedMarks = signal<ReadonlySet<string>>(new Set());
 
-/** Load both signals, which another tab may have changed, and return the folders. A private window may store nothing. */
+/**
+ * Reload `remembered` and `unwantedMarks`, which another tab may have changed, and return the folders.
+ *
+ * Storage may be unavailable in a private window.
+ */
 export async function recall(): Promise<Remembered[]> {
   const marks = await inUnwantedPhotos<IDBValidKey[]>("readonly", (store) => store.getAllKeys());
   if (marks) unwantedMarks.value = new Set(marks.map(String));
@@ -44,7 +50,7 @@ export async function recall(): Promise<Remembered[]> {
   return remembered.value;
 }
 
-/** Remember a folder beside the others, with the files that the person has agreed to send. */
+/** Add or update a remembered folder, with the files that the user has agreed to upload. */
 export function remember(folder: Folder, paths: string[]): Promise<void> {
   const earlier = remembered.value.find(({ key }) => key === folder.key);
   return save({ ...folder, paths, backedUpAt: earlier?.backedUpAt });
@@ -55,7 +61,7 @@ export async function forget(folder: Folder): Promise<void> {
   await inBackupFolders("readwrite", (store) => store.delete(folder.key));
 }
 
-/** Record that a backup has ended without a missed file. `folderKeys` is empty for a backup of single photos. */
+/** Record that a backup finished with no missed files. `folderKeys` is empty for individually picked photos. */
 export async function noteBackedUp(folderKeys: string[]): Promise<void> {
   const folders = await recall();
   if (!folders.length) localStorage.setItem(LAST_BACKUP, new Date().toISOString());
@@ -83,13 +89,13 @@ async function save(folder: Remembered): Promise<void> {
   await inBackupFolders("readwrite", (store) => store.put(folder));
 }
 
-/** Set the signal, and the two notes in localStorage that other views read without loading this code. */
+/** Update the signal, and the two localStorage entries that other views read without loading this module. */
 function publish(folders: Remembered[]): void {
   remembered.value = byName(folders);
   if (folders.some(({ handle }) => handle)) localStorage.setItem(BACKUP_FOLDER, "yes");
   else localStorage.removeItem(BACKUP_FOLDER);
 
-  // The device's backup is only as recent as that of its most neglected folder.
+  // The device's backup is only as recent as its least recently backed-up folder.
   const oldestMs = Math.min(...folders.map(({ backedUpAt = 0 }) => backedUpAt));
   if (folders.length && oldestMs) localStorage.setItem(LAST_BACKUP, new Date(oldestMs).toISOString());
   else localStorage.removeItem(LAST_BACKUP);

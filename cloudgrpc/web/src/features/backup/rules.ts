@@ -1,4 +1,6 @@
-/** How the uploads of a backup differ from others: they obey the person's choices, and ask nothing. */
+/**
+ * The rules for backup uploads. Unlike ordinary uploads, they follow the data saver settings and never prompt the user.
+ */
 import { call } from "../../lib/api.ts";
 import { compared, numbered } from "../../lib/free_names.ts";
 import { t } from "../../lib/language.ts";
@@ -19,14 +21,17 @@ import { fitsToday, lacksWifi, spend } from "./allowance.ts";
 import { choices } from "./choices.ts";
 import { canShrink, smallerOf } from "./smaller.ts";
 
-/** The size of the last smaller copy stands for the next one, so that none is made long before its turn. */
+/**
+ * The size of the last smaller copy. It's used as an estimate for the next, so that copies don't have to be made long
+ * before they're uploaded.
+ */
 let smallerBytes = 0;
 
 export const rules: Omit<Rules, "end"> = {
   holdUp(upload) {
     if (lacksWifi()) return t("Waiting for Wi-Fi");
     const willShrink = !upload.isReady && choices.value.isSmaller && canShrink(upload.file);
-    // A video goes chunk by chunk, over several days if need be.
+    // Videos are uploaded one chunk at a time, over several days if necessary.
     const bytes = Math.min(willShrink ? smallerBytes : CHUNK_BYTES, upload.file.size - upload.kept);
     return upload.mayBeKnown || fitsToday(bytes) ? "" : t("Daily limit reached");
   },
@@ -40,7 +45,7 @@ export const rules: Omit<Rules, "end"> = {
     return async (method, url, options) => {
       const bytes = options.body?.size ?? 0;
       if (lacksWifi() || (bytes && !fitsToday(bytes))) throw new Held();
-      spend(bytes); // beforehand, because several requests run at once
+      spend(bytes); // count up front, because requests run concurrently
       let sent = 0;
       try {
         return await transmit(method, url, { ...options, onSent: (count) => options.onSent?.(sent = count) });
@@ -52,7 +57,9 @@ export const rules: Omit<Rules, "end"> = {
   },
 };
 
-/** An import takes the place of the originals at another service, so it never sends smaller copies. */
+/**
+ * The rules for imports. An import replaces the originals kept by another service, so it never uploads smaller copies.
+ */
 export const rulesForOriginals: Omit<Rules, "end"> = { ...rules, ready: findName };
 
 async function shrink(upload: Upload): Promise<void> {
@@ -65,7 +72,11 @@ async function shrink(upload: Upload): Promise<void> {
   if (original.checksum) Object.assign(upload, { file: copy, fingerprint: `${upload.fingerprint}-smaller` });
 }
 
-/** Give an upload a free name. If a file of that name has its content, as after a lost answer, return that instead. */
+/**
+ * Give the upload an unused name.
+ *
+ * If a file with that name already has the same content (after a lost response, for example), return that file instead.
+ */
 async function findName(upload: Upload, folderId: string): Promise<Stored | undefined> {
   const [name, folder] = [nameOf(upload.path), folderOf(upload.path)];
   let found = [...await drive.find(folderId, [name])];

@@ -1,4 +1,4 @@
-/** The backup that is under way: it feeds the queue of uploads, counts, and goes on after a restart. */
+/** Runs a backup: feeds the upload queue, tracks progress and resumes after a restart. */
 import { effect, signal, untracked } from "@preact/signals";
 import { errorText } from "../../lib/errors.ts";
 import { isPhoto } from "../../lib/kinds.ts";
@@ -21,16 +21,22 @@ export const FOLDER = "Photos";
 const NEW_DAY_MS = 60_000;
 
 export interface Tally {
-  /** Files that the drive had already. The name is that in the tallies which browsers have stored. */
+  /**
+   * The number of files that were already in the drive. The field's name matches the tallies that browsers have already
+   * stored.
+   */
   safe: number;
   added: number;
-  /** Files that are on their way. */
+  /** The number of files still to be uploaded. */
   left: number;
-  /** Files that a restart has cut off, or that the person has removed from the queue. */
+  /** The number of files that were interrupted by a restart or removed from the queue by the user. */
   missed: number;
-  /** Whether some of those that are left or missed lie in a folder that the page can read again. */
+  /** Whether any remaining or missed files are in a folder that the page can reopen. */
   isInFolder?: boolean;
-  /** These remembered folders are backed up once nothing is left or missed. A tally of version 0.4.0 has no keys. */
+  /**
+   * The remembered folders that count as backed up once no files are left or missed. Absent in tallies stored by
+   * version 0.4.0.
+   */
   folderKeys?: string[] | undefined;
   isPaused?: boolean;
 }
@@ -38,11 +44,11 @@ export interface Tally {
 const NO_FILES: Tally = { safe: 0, added: 0, left: 0, missed: 0 };
 
 export const tally = signal<Tally | undefined>(undefined);
-/** The chosen files that were not sent, though the drive lacks their originals. */
+/** The selected files that were skipped even though their originals aren't in the drive. */
 export const leftOut = signal<Photo[]>([]);
 
 const unfinished = new Set<Item>();
-const queued = new Map<Upload["batch"], Map<string, Photo>>(); // by mark
+const queued = new Map<Upload["batch"], Map<string, Photo>>(); // inner maps are keyed by mark
 let takenOver: Promise<void> | undefined;
 
 export function closingSentence({ safe, added }: Tally): string {
@@ -57,13 +63,13 @@ function isInDrive({ state }: Photo): boolean {
   return state === "safe" || state === "smaller";
 }
 
-/** Send the photos that have one of these states. `folderKeys` names the folders of which they are all files. */
+/** Upload the photos that are in one of `states`. `folderKeys` lists the folders they cover in full. */
 export function backUp(photos: Photo[], states: State[], folderKeys: string[]): void {
   begin(folderKeys);
   enqueue(photos, states);
 }
 
-/** Send those of the items that the drive lacks, as soon as it can be asked. */
+/** Upload the items that are missing from the drive, as soon as the server can be reached. */
 export async function backUpLater(items: Item[], folderKeys: string[]): Promise<void> {
   begin(folderKeys);
   await surveyAndSend(items);
@@ -73,13 +79,13 @@ export function uploads(): Upload[] {
   return listed().filter(({ batch }) => queued.has(batch));
 }
 
-/** A pause outlasts a restart. */
+/** Pause or resume the backup. A pause persists across restarts. */
 export function setPaused(isPaused: boolean): void {
   (isPaused ? pause : resume)(uploads());
   count({});
 }
 
-/** Go on with what an earlier visit has left. Only one tab does so, and the next one takes over when it closes. */
+/** Resume the backup from an earlier visit. Only one tab runs it, and another takes over if that tab closes. */
 export function resumeBackup(): void {
   takenOver ??= new Promise<void>((resolve) => {
     if (!navigator.locks) return resolve();
@@ -88,7 +94,7 @@ export function resumeBackup(): void {
   recountUnsent();
 }
 
-/** Update the reminder of new photos. Once a backup has begun, its tally decides the reminder instead. */
+/** Update the count in the new photos reminder. Once a backup has started, its tally sets the count instead. */
 export async function recountUnsent(): Promise<void> {
   if (localStorage.getItem(UNFINISHED_BACKUP)) return;
   const newCount = await countNew();
@@ -102,8 +108,8 @@ async function takeOver(): Promise<void> {
   const items = kept.filter(({ key, isConfirmed }) => isConfirmed && !own.has(key));
   if (earlier && !tally.value) {
     const again = earlier.isInFolder ? await confirmedInFolders(earlier.folderKeys) : [];
-    if (tally.value) return; // she has begun another backup meanwhile
-    // The comparison counts a whole folder anew.
+    if (tally.value) return; // the user has started another backup in the meantime
+    // Comparing a whole folder recounts all its files, so reset the tally in that case.
     tally.value = again.length
       ? { ...NO_FILES, folderKeys: earlier.folderKeys }
       : { ...earlier, left: 0, missed: earlier.missed + Math.max(0, earlier.left - items.length) };
@@ -115,8 +121,9 @@ async function takeOver(): Promise<void> {
 }
 
 /**
- * Return the files of these remembered folders, without those that came after she agreed to send them.
- * Return none if one folder cannot be read, so that the interrupted backup does not pass for complete.
+ * Return the files in these remembered folders, except those added after the user confirmed the backup.
+ *
+ * If any folder can't be read, return no files, so that the interrupted backup isn't mistaken for a complete one.
  */
 async function confirmedInFolders(folderKeys: string[] | undefined): Promise<Item[]> {
   const folders = (await recall()).filter(({ key }) => folderKeys?.includes(key) ?? true);
@@ -130,10 +137,10 @@ async function confirmedInFolders(folderKeys: string[] | undefined): Promise<Ite
   return items;
 }
 
-/** Count from zero, unless a backup is running. */
+/** Reset the tally, unless a backup is already running. */
 function begin(folderKeys: string[]): void {
   const running = unfinished.size && tally.value ? tally.value : NO_FILES;
-  // The missed files are no longer counted, so the folders that they may lie in cannot become complete.
+  // The count of missed files is being reset, so the folders that might contain them must not be marked as complete.
   const earlierKeys = running.missed ? [] : running.folderKeys ?? [];
   tally.value = { ...running, missed: 0, folderKeys: [...earlierKeys, ...folderKeys] };
   unsent.value = 0;
@@ -177,7 +184,7 @@ export function uploadOf(
     path: isPhoto(file) || path.includes("/") ? `${FOLDER}/${path}` : path,
     fingerprint: `backup-${mark}`,
     original: { mark, size: file.size, checksum },
-    mayBeKnown: state === "deleted", // the trash may have it
+    mayBeKnown: state === "deleted", // it may be in the trash
   };
 }
 
@@ -193,7 +200,7 @@ function end({ batch, original, path, state }: Upload): void {
   count(state === "done" ? { added: 1, safe: photo.twins.length } : { missed: 1 + photo.twins.length });
 }
 
-/** Add to the tally, and keep it for a restart. */
+/** Add to the tally, and save it in case of a restart. */
 function count({ safe = 0, added = 0, missed = 0 }: Partial<Tally>): void {
   const before: Tally = tally.value ?? NO_FILES;
   const left = unfinished.size;
@@ -216,10 +223,10 @@ function count({ safe = 0, added = 0, missed = 0 }: Partial<Tally>): void {
   if (!now.missed) toast(closingSentence(now));
 }
 
-/** Stop reminding of the files that were missed. */
+/** Dismiss the reminder about missed files. */
 export function dismissMissed(): void {
   if (!tally.value) return;
-  // The folders of those files stay incomplete.
+  // The folders that contain those files must stay marked as incomplete.
   tally.value = { ...tally.value, folderKeys: [] };
   count({ missed: -tally.value.missed });
 }

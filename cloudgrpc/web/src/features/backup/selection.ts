@@ -1,4 +1,4 @@
-/** The files that the person has chosen or shared, until they are sent. */
+/** The files that the user has picked or shared, before they're uploaded. */
 import { signal } from "@preact/signals";
 import { isOnline } from "../../lib/api.ts";
 import { listed } from "../../lib/format.ts";
@@ -18,21 +18,21 @@ import { isTakeout } from "./takeout/recognizing.ts";
 
 export interface Selection {
   items: Item[];
-  /** The items are all files of these folders. Single photos have none. */
+  /** The scanned folders whose files make up `items`. Empty for individually picked photos. */
   reads: Read[];
-  /** Set when all are compared with the drive. */
+  /** The comparison results, set once every item has been compared with the drive. */
   photos?: Photo[];
-  /** The photos of this state are to be sent. */
+  /** The state of the photos to upload. */
   wanted: State;
   error?: unknown;
   stop: AbortController;
 }
 
 export const selection = signal<Selection | undefined>(undefined);
-/** How many files of the selection are compared. */
+/** The number of selected files compared so far. */
 export const compared = signal(0);
 
-/** How many files of a folder are found, while it is being read. */
+/** The number of files found so far, while a folder is being scanned. */
 export const found = signal<number | undefined>(undefined);
 
 export async function choosePhotos(): Promise<void> {
@@ -45,7 +45,7 @@ export async function chooseCameraFolder(): Promise<void> {
     .catch(() => void toast(t("Couldn't read this folder. Choose it again.")));
   found.value = undefined;
   if (!read) return;
-  // The Takeout may be only a small part of the folder, so she can still back up the whole as it is.
+  // The Takeout export may be only a small part of the folder, so let the user back up the whole folder as it is.
   const backUpInstead = () => {
     go("/backup");
     select(read.items, [read]);
@@ -54,10 +54,10 @@ export async function chooseCameraFolder(): Promise<void> {
   else await select(read.items, [read]);
 }
 
-/** Select all remembered folders that can be read. `mayAsk`: the browser may ask for permission, after a press. */
+/** Select every readable remembered folder. Set `mayAsk` after a click or tap to allow permission prompts. */
 export async function selectRemembered({ mayAsk }: { mayAsk: boolean }): Promise<void> {
   const folders = remembered.value.filter(({ handle }) => handle);
-  // All questions come before the first reading, because a browser asks only for some seconds after the press.
+  // Request all permissions before scanning anything, because browsers only prompt for a few seconds after the click.
   for (const folder of mayAsk ? folders : []) await askPermission(folder);
   const reads: Read[] = [];
   const unreadNames: string[] = [];
@@ -73,7 +73,7 @@ export async function selectRemembered({ mayAsk }: { mayAsk: boolean }): Promise
   if (reads.length) await select(newestFirst(reads.flatMap(({ items }) => items)), reads);
 }
 
-/** Show what other apps have shared with the page, or else what is new in the remembered folders. */
+/** Select the files shared by other apps or, if there are none, the new files in the remembered folders. */
 export async function selectWaiting(): Promise<void> {
   await recall();
   const shared = (await keptItems()).filter(({ isConfirmed }) => !isConfirmed);
@@ -101,12 +101,12 @@ export async function select(items: Item[], reads: Read[] = []): Promise<void> {
   }
 }
 
-/** Offer to send files that were left out. */
+/** Offer to upload files that were skipped. */
 export function selectLeftOut(wanted: State): void {
   const photos = leftOut.value.filter(({ state }) => state === wanted);
-  // The browser keeps copies of these: reading the folder again would leave them out again.
+  // Have the browser store copies of these files, because rescanning the folder would skip them again.
   const items = photos.map(({ item }) => Object.assign(item, { aside: undefined, isInFolder: false }));
-  if (wanted === "hidden") select(items); // they are not compared yet
+  if (wanted === "hidden") select(items); // hidden files haven't been compared yet
   else selection.value = { items, reads: [], wanted, stop: new AbortController(), photos };
 }
 
@@ -123,7 +123,7 @@ export function sendWhenOnline(): void {
   backUpLater(items, rememberAll(reads));
 }
 
-/** Remember the folders with their present files, and return their keys. */
+/** Remember the folders with their current files, and return their keys. */
 function rememberAll(reads: Read[]): string[] {
   for (const { folder, items } of reads) {
     remember(folder, items.filter(({ aside }) => aside !== "hidden").map(({ path }) => path));

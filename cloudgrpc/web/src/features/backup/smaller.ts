@@ -1,23 +1,28 @@
-/** Smaller copies of photos, and what they will weigh. */
+/** Creates smaller copies of photos and estimates their size. */
 import { inWorker } from "../transfers/index.ts";
 
-const MIN_BYTES = 500 << 10; // what a messenger has compressed would only get worse
+const MIN_BYTES = 500 << 10; // photos already compressed by a messaging app would only get worse
 const MAX_SHARE = 0.9;
 const SAMPLES = 3;
 
-/** Videos, screenshots and formats that browsers cannot write stay as they are. */
+/**
+ * Check whether a file can be shrunk. Videos, screenshots and formats that browsers can't encode are left unchanged.
+ */
 export function canShrink({ name, type, size }: File): boolean {
   return size > MIN_BYTES && (type === "image/jpeg" || /\.jpe?g$/i.test(name));
 }
 
-/** Return a smaller copy with the same name and time, or the file itself if there is none worth the loss. */
+/**
+ * Return a smaller copy with the same name and timestamp, or the original if it can't be shrunk or the saving isn't
+ * worth the loss of quality.
+ */
 export async function smallerOf(file: File): Promise<File> {
   const copy = canShrink(file) && await inWorker("shrink", file);
   if (!copy || copy.size > file.size * MAX_SHARE) return file;
   return new File([copy], file.name, { type: copy.type, lastModified: file.lastModified });
 }
 
-/** Estimate the bytes of all files as smaller copies, by making a few. */
+/** Estimate the total size of the files after shrinking, by shrinking a few samples. */
 export async function smallerBytes(files: File[]): Promise<number> {
   const large = files.filter(canShrink).sort((one, other) => one.size - other.size);
   const count = Math.min(SAMPLES, large.length);

@@ -1,4 +1,4 @@
-/** Find out which files the drive lacks. A file is read completely only if something else has its size. */
+/** Works out which files are missing from the drive. A file is only read in full if another file has the same size. */
 import { call } from "../../lib/api.ts";
 import { inWorker, MAX_ASKED, persistently } from "../transfers/index.ts";
 import type { Item } from "./kept.ts";
@@ -7,8 +7,8 @@ import { recall, unwantedMarks } from "./remembered.ts";
 export const READS_AT_ONCE = 8;
 
 /**
- * The states of CheckBackup, then the page's own. CheckBackup's "safe" means only that the drive has the file.
- * "twin": another file of the same selection has this content.
+ * The states returned by CheckBackup, followed by the web app's own. CheckBackup's "safe" only means that the file is
+ * in the drive. "twin" means that another file in the same selection has the same content.
  */
 export type State =
   | ("safe" | "smaller" | "unreachable" | "deleted" | "absent" | "unsure")
@@ -17,28 +17,38 @@ export type State =
 export interface Photo {
   item: Item;
   state: State;
-  /** This is "" if the file was not read. */
+  /** The file's fingerprint, or "" if the file wasn't read. */
   mark: string;
   checksum?: string | undefined;
-  /** This file of the drive has the photo or a smaller copy of it. `compare` sets it only `withFileIds`. */
+  /**
+   * The ID of the file in the drive that contains the photo or a smaller copy. `compare` only sets it if `withFileIds`
+   * is true.
+   */
   fileId?: string | undefined;
-  /** Whether the photo would survive the loss of the server. It is undefined if not asked for, or if no file can. */
+  /**
+   * Whether the photo would survive the loss of the server. Undefined if this wasn't requested, or if no file would
+   * survive.
+   */
   isDurable?: boolean | undefined;
-  /** The twins that are in the drive once this photo is. */
+  /** The photo's duplicates, which count as being in the drive once it has been uploaded. */
   twins: Photo[];
 }
 
 export interface Options {
-  /** This is told how many files are settled. */
+  /** A callback that receives the number of files checked so far. */
   progress?: (done: number) => void;
   signal?: AbortSignal | undefined;
   withDurability?: boolean;
-  /** With `withDurability`, this is told what keeps new files from becoming durable. */
+  /** With `withDurability`, a callback that receives the problems preventing new files from becoming durable. */
   onObstacles?: (obstacles: string[]) => void;
   withFileIds?: boolean;
 }
 
-/** Compare files for a backup: only those that it should send stay "absent". Raises: as `compare`. */
+/**
+ * Compare files for a backup, leaving only those that should be uploaded as "absent".
+ *
+ * Raises: the same errors as `compare`.
+ */
 export async function survey(items: Item[], options: Options = {}): Promise<Photo[]> {
   const photos = await compare(items, options);
   await recall();
@@ -51,11 +61,11 @@ export async function survey(items: Item[], options: Options = {}): Promise<Phot
   return photos;
 }
 
-/** Ask the drive about each file that is not hidden. Raises: ApiError, and what the signal was aborted with. */
+/** Check each non-hidden file against the drive. Raises: ApiError, or the signal's abort reason. */
 export async function compare(items: Item[], options: Options = {}): Promise<Photo[]> {
   const { progress = () => {}, signal } = options;
   const photos = items.map((item): Photo => ({ item, state: firstState(item), mark: "", twins: [] }));
-  // A file's mark counts as one half of its progress, and its checksum as the other.
+  // A file's mark counts for half of its progress, and its checksum for the other half.
   let done = 0;
   for (let start = 0; start < photos.length; start += MAX_ASKED) {
     const some = photos.slice(start, start + MAX_ASKED);
@@ -75,7 +85,7 @@ export async function compare(items: Item[], options: Options = {}): Promise<Pho
   return photos;
 }
 
-/** Of the absent photos with one content, keep the first "absent" and make the others its twins. */
+/** Find absent photos with identical content. The first stays "absent" and the rest become its twins. */
 export async function findTwins(photos: Photo[], signal?: AbortSignal): Promise<void> {
   const absent = photos.filter(({ state }) => state === "absent");
   const counts = new Map<number, number>();
@@ -95,7 +105,7 @@ export function having<One extends { state: State }>(photos: One[], ...states: S
   return photos.filter(({ state }) => states.includes(state));
 }
 
-/** Do some work for all things in their order, for `atOnce` of them at a time. */
+/** Run `work` on each item in order, with up to `atOnce` running concurrently. */
 export async function each<T>(
   all: T[],
   atOnce: number,

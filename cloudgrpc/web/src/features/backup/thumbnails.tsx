@@ -1,4 +1,4 @@
-/** Show files of this device as small pictures. They are made from the files themselves, and cost no data. */
+/** Thumbnails of files on this device. They're generated locally, so they don't use any data. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { kindOf } from "../../lib/kinds.ts";
@@ -6,7 +6,7 @@ import { plural, t } from "../../lib/language.ts";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
 import { inWorker } from "../transfers/index.ts";
 
-// A cheap phone takes up to a second to decode a photo, so the pictures come in small steps.
+// A low-end phone takes up to a second to decode a photo, so thumbnails are shown a few at a time.
 const FIRST_COUNT = 6;
 const STEP_COUNT = 12;
 
@@ -16,7 +16,7 @@ interface Pictured {
   mark: string;
 }
 
-/** `action` returns the button below a picture. */
+/** Show a list of thumbnails. `action` renders the button below each one. */
 export function Thumbnails<One extends Pictured>(
   { files, action }: { files: One[]; action?: (one: One) => ComponentChildren },
 ): JSX.Element {
@@ -43,7 +43,7 @@ export function Thumbnails<One extends Pictured>(
   );
 }
 
-/** A video, and a picture that this browser cannot decode, keep the icon of their kind. */
+/** Show a file's thumbnail. Videos, and images that this browser can't decode, keep their file type icon. */
 function Thumbnail({ file }: { file: File }): JSX.Element {
   const [url, setUrl] = useState("");
   const kind = kindOf(file.name, file.type);

@@ -1,44 +1,48 @@
 /**
- * Decide up to which day a person may delete the files of her phone.
+ * Work out the last day up to which the user can safely delete files from their phone.
  *
- * She deletes by the days that her gallery shows, and a page cannot ask the gallery. So each file counts on the
- * earliest day that any gallery could give it, and the first file that is not safe ends the promise.
+ * Users delete by the dates shown in their gallery app, which a web page can't query. So each file is assigned the
+ * earliest day that any gallery could show for it, and the safe period ends before the first file that isn't safe.
  */
 
 export interface JudgedFile {
-  /** The path begins with the name of the folder that was read. */
+  /** The file's path, starting with the name of the scanned folder. */
   path: string;
-  /** Two files with one mark are the same file, which lies in two of the folders that were read. */
+  /** The file's fingerprint. Two files with the same fingerprint are one file, found in two of the scanned folders. */
   mark: string;
-  /** No gallery shows the file before this moment. */
+  /** The earliest time that any gallery could show for the file. */
   earliestMs: number;
-  /** The person takes the file to be of this moment, so it is not listed under an earlier day. */
+  /** The time that the user would expect the file to have. The file is never listed under an earlier day. */
   likelyMs: number;
-  /** The drive has the file, and it would survive the loss of the server. */
+  /** Whether the file is in the drive and would survive the loss of the server. */
   isSafe: boolean;
 }
 
 export interface Verdict<Judged> {
-  /** This is undefined if she must delete nothing. */
+  /** The last day whose files can be deleted, or undefined if nothing can be. */
   lastSafeDay: Date | undefined;
-  /** The safe files up to that day, the newest first. */
+  /** The safe files up to that day, newest first. */
   deletable: Judged[];
-  /** The gallery's names for the folders of the deletable files. The promise covers no other album. */
+  /** The gallery's album names for the folders with deletable files. The verdict doesn't cover any other album. */
   albums: string[];
-  /** The files that she wants and that are not safe, the oldest first. */
+  /** The unsafe files that the user wants to keep, oldest first. */
   toKeep: Judged[];
-  /** The files that are not safe, and that hold no day back because she does not want them. */
+  /** The unsafe files that the user doesn't want. They don't shorten the safe period. */
   unwanted: Judged[];
 }
 
 const DAY_IN_NAME = /(?:^|\D)(20\d\d)-?(0[1-9]|1[0-2])-?(0[1-9]|[12]\d|3[01])/;
 
-// A tag has the local time of the camera, and no clock on earth is further ahead of UTC than this.
+// The largest UTC offset of any time zone. Needed because photo metadata stores the camera's local time.
 const MAX_ZONE_MS = 14 * 3600_000;
 
 export type Dates = Pick<JudgedFile, "earliestMs" | "likelyMs">;
 
-/** Date a file by its time of change, the day in its name, and the clock in its tags, which is given as UTC. */
+/**
+ * Estimate a file's dates from its modification time, name and metadata.
+ *
+ * `clockMs` is the camera's local time from the metadata, expressed as if it were UTC.
+ */
 export function datesOf(name: string, modifiedMs: number, clockMs = Infinity): Dates {
   const [, year, month, day] = DAY_IN_NAME.exec(name) ?? [];
   const namedMs = year ? new Date(+year, +month - 1, +day).getTime() : Infinity;
@@ -50,7 +54,11 @@ export function datesOf(name: string, modifiedMs: number, clockMs = Infinity): D
   };
 }
 
-/** Judge all files of the folders that were read at `readAt`. That day is never safe, because more photos may follow. */
+/**
+ * Work out which files can be deleted from the folders that were scanned at `readAt`.
+ *
+ * The day of the scan is never safe, because more photos may be taken later that day.
+ */
 export function verdictOf<Judged extends JudgedFile>(
   files: Judged[],
   readAt: number,
@@ -70,7 +78,7 @@ export function verdictOf<Judged extends JudgedFile>(
   return { lastSafeDay, deletable, albums, toKeep, unwanted };
 }
 
-/** Android's galleries name an album after the folder that directly holds its files. */
+/** Return a file's album name. Android galleries name albums after the file's immediate parent folder. */
 function albumOf(path: string): string {
   return path.split("/").at(-2) ?? "";
 }

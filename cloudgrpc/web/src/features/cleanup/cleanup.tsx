@@ -1,4 +1,4 @@
-/** The page that shows what fills the drive, and moves the selected files to the trash. */
+/** The "Clean up storage" page, which shows what's using storage and moves selected files to the trash. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
@@ -26,10 +26,10 @@ const LISTS: Record<ListName, { tab: Message; empty: Message }> = {
   copies: { tab: msg("Duplicates"), empty: msg("No duplicates found.") },
 };
 
-/** The selected files of each list. They outlive the page only while the person looks at one of its files. */
+/** The selected files in each list. Leaving the page clears them, unless the user is previewing a file. */
 const pickedByList = signal<{ [List in ListName]?: ReadonlySet<string> }>({});
 
-/** The way here from the page of the storage. */
+/** The link to this page from the Storage page. */
 export function CleanupLink(): JSX.Element {
   return (
     <div class="buttons">
@@ -73,7 +73,7 @@ export function CleanupPage(): JSX.Element {
   );
 }
 
-/** Deleting frees nothing yet, so say what does. */
+/** Explain that deleting files doesn't free any storage until the trash is emptied. */
 function TrashHint(): JSX.Element {
   const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
   useAfterChanges(usage.reload);
@@ -110,9 +110,9 @@ function FileList({ list }: { list: ListName }): JSX.Element {
   const extras = groups.flatMap(extrasOf);
 
   const trashOne = (file: Deletable) => {
-    // The version keeps a file from being deleted that somebody has overwritten since it was listed.
+    // Pass the version so that the file isn't deleted if someone has overwritten it since it was listed.
     if (!isOfCopies) return call("FileService/DeleteFile", { fileId: file.id, expectedVersion: file.version });
-    // The server checks that the kept copy is still there, because another tab may have deleted it.
+    // The server checks that the kept copy still exists, because it may have been deleted in another tab.
     const kept = keptOf(groups.find((group) => group.includes(file))!, picked);
     return call("StorageService/TrashDuplicate", { fileId: file.id, keptFileId: kept.id });
   };
@@ -161,7 +161,11 @@ function FileList({ list }: { list: ListName }): JSX.Element {
   );
 }
 
-/** A folder may hold copies on purpose, such as the papers for a visa. So name it before it becomes empty. */
+/**
+ * Ask for confirmation if the deletion would leave any folders empty, and name those folders.
+ *
+ * A folder may contain duplicates on purpose, such as the documents for a visa application.
+ */
 async function mayEmptyFolders(deleted: Deletable[]): Promise<boolean> {
   const folders = lastInFolders(deleted).map(({ parent }) => withoutMarks(parent.names.join("/")));
   if (!folders.length) return true;
@@ -189,13 +193,17 @@ function ChosenBar({ chosen, end, trash }: { chosen: Deletable[]; end: () => voi
   );
 }
 
-/** Take deleted files off the list before it is read again. A group with fewer than `minCount` files goes too. */
+/**
+ * Remove deleted files from the list without waiting for a reload.
+ *
+ * Groups that are left with fewer than `minCount` files are removed too.
+ */
 function without({ groups, nextPageToken }: Groups, deleted: Deletable[], minCount: number): Groups {
   const left = groups.map((group) => group.filter((file) => !deleted.includes(file)));
   return { groups: left.filter((group) => group.length >= minCount), nextPageToken };
 }
 
-/** Load again after each deletion and each Undo, both of which raise `reads`. */
+/** Reload after each deletion or undo, both of which increment `reads`. */
 function useAfterChanges(reload: () => unknown): void {
   const firstRead = useRef(reads.value);
   useEffect(() => void (reads.value !== firstRead.current && reload()), [reads.value]);

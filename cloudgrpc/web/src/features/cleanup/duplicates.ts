@@ -1,24 +1,28 @@
-/** Choose among files with equal contents, so that one of each group always stays. */
+/** Choose which duplicates to delete, always keeping one file in each group. */
 
-/** What these rules need to know of a file. */
+/** The file fields that these functions need. */
 export interface Copy {
   id: string;
-  /** A link, a share or older versions would be lost with it. */
+  /** Whether deleting the file would also lose a link, a share or previous versions. */
   isInUse: boolean;
 }
 
-/** Return the copy that stays: the first that is not selected. If all are, as after a reload, it is the first. */
+/**
+ * Return the copy to keep: the first unselected one.
+ *
+ * If all copies are selected, as can happen after a reload, keep the first.
+ */
 export function keptOf<T extends Copy>(group: T[], picked: ReadonlySet<string>): T {
   return group.find(({ id }) => !picked.has(id)) ?? group[0];
 }
 
-/** Return the copies to delete, which are the selected ones without the one that stays. */
+/** Return the copies to delete: all the selected ones, except the copy to keep. */
 export function deletedOf<T extends Copy>(group: T[], picked: ReadonlySet<string>): T[] {
   const kept = keptOf(group, picked);
   return group.filter((copy) => copy !== kept && picked.has(copy.id));
 }
 
-/** Return the copies that can go without any loss. The server lists the copy that is best kept first. */
+/** Return the copies that can be deleted without losing anything. The server lists the best copy to keep first. */
 export function extrasOf<T extends Copy>(group: T[]): T[] {
   return group.slice(1).filter(({ isInUse }) => !isInUse);
 }
@@ -29,7 +33,7 @@ interface Placed {
   motions?: unknown[] | undefined;
 }
 
-/** Return one of the deleted files for each folder that they leave empty. */
+/** Return one deleted file for each folder that the deletion would leave empty. */
 export function lastInFolders<T extends Placed>(deleted: T[]): T[] {
   const counts = new Map<string, number>();
   return deleted.filter(({ parentId, folderEntryCount, motions = [] }) => {

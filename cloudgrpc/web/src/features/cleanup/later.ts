@@ -1,2 +1,2 @@
-/** What fills the drive, which is its largest files and its duplicates: what loads on demand. */
+/** Lazy-loaded exports for storage cleanup (large files and duplicates). */
 export { CleanupLink, CleanupPage } from "./cleanup.tsx";

@@ -1,12 +1,12 @@
-/** Read the largest files, the largest videos or the duplicates, page by page. */
+/** Fetch the largest files, largest videos or duplicates, one page at a time. */
 import { call } from "../../lib/api.ts";
 import type { DeletableFile } from "../../lib/rpc_types.ts";
 import { type Entry, foundEntry } from "../files/index.ts";
 
-/** The last part of the address of each list. */
+/** The last segment of each list's URL. */
 export type ListName = "largest" | "videos" | "copies";
 
-/** A file, with the effects of its deletion. */
+/** A file, with details of what deleting it would affect. */
 export interface Deletable extends Entry {
   freedBytes: number;
   olderVersionCount: number;
@@ -14,33 +14,32 @@ export interface Deletable extends Entry {
   hasShare: boolean;
   isInAlbum: boolean;
   isDeletableByOthers: boolean;
-  /** The number of files and folders in its folder. Only duplicates have it. */
+  /** The number of files and folders in the parent folder. Only set for duplicates. */
   folderEntryCount: number;
-  /** Whether it has anything that does not pass to an equal copy. */
+  /** Whether the file has anything that wouldn't carry over to a duplicate. */
   isInUse: boolean;
 }
 
 export interface Groups {
-  /** Files with equal contents. In the lists of the largest files, each file is a group of its own. */
+  /** Groups of files with identical content. In the lists of largest files, each file is in its own group. */
   groups: Deletable[][];
-  /** "" after the last page. */
+  /** Empty after the last page. */
   nextPageToken: string;
 }
 
 export const UNREAD: Groups = { groups: [], nextPageToken: "" };
 
-// The server compares only some hundred files for a page, which is empty if none of them are equal.
-// After this many empty
-// pages, the person decides whether to spend more data.
+// The server compares only a few hundred files per page, and returns an empty page if none are duplicates. After this
+// many empty pages, let the user decide whether to use more data.
 const MAX_EMPTY_PAGES = 20;
 
-/** Return the known groups, followed by those of the next page that has any. */
+/** Fetch the next non-empty page, and return the known groups followed by the new ones. */
 export async function withNextPage(list: ListName, known: Groups): Promise<Groups> {
   let page = await readPage(list, known.nextPageToken);
   for (let count = 1; !page.groups.length && page.nextPageToken && count < MAX_EMPTY_PAGES; count++) {
     page = await readPage(list, page.nextPageToken);
   }
-  // A file that was added meanwhile can push a known one onto this page.
+  // A file added since the last request can push an already listed file onto this page.
   const knownIds = new Set(known.groups.flat().map(({ id }) => id));
   const added = page.groups.filter((group) => !group.some(({ id }) => knownIds.has(id)));
   return { groups: [...known.groups, ...added], nextPageToken: page.nextPageToken };

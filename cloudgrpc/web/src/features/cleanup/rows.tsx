@@ -1,4 +1,4 @@
-/** The rows of files that can be selected for the trash, each with what deleting it frees and what else it affects. */
+/** Rows of files that can be selected for deletion. Each shows the storage it would free and what else it affects. */
 import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
@@ -24,7 +24,7 @@ export function FileRows({ groups, picked, toggle }: RowsProps): JSX.Element {
   );
 }
 
-/** The last copy of a group that is not selected cannot be selected. */
+/** Show groups of duplicates. The last unselected copy in a group can't be selected. */
 export function DuplicateRows({ groups, picked, toggle }: RowsProps): JSX.Element {
   return (
     <>
@@ -62,7 +62,7 @@ interface RowProps {
 
 function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Element {
   const folder = withoutMarks(file.parent.names.join(" / ")) || t("Files");
-  // Copies often have the same name, so a screen reader gets the whole path.
+  // Duplicates often have the same name, so give screen readers the full path.
   const path = [...file.parent.names, file.name].join("/");
   return (
     <li>
@@ -102,7 +102,7 @@ function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Elemen
   );
 }
 
-/** Say what else belongs to the file. */
+/** Show what else is attached to the file, such as links, shares and previous versions. */
 function Uses({ file }: { file: Deletable }): JSX.Element | null {
   const uses = [
     { applies: file.hasLink, icon: "link", text: t("has a link") },

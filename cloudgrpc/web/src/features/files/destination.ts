@@ -1,18 +1,18 @@
-/** The folder that new files and folders go to. */
+/** The destination folder for new files and folders. */
 import { t } from "../../lib/language.ts";
 import { isFolderList, listing, nameOf } from "./browse/listing.ts";
 
 export interface Destination {
   folderId: string;
-  /** The address of the folder's page. */
+  /** The URL of the folder's page. */
   path: string;
-  /** What people call it. */
+  /** The folder's display name. */
   name: string;
-  /** Why nothing can be added now; "" if it can. */
+  /** The reason that nothing can be added right now, or "" if adding is allowed. */
   refusal: string;
 }
 
-/** Where files go that are given now: into the folder that is shown, or else into one's own. */
+/** Return where new files should go: the folder being shown, or otherwise the user's root folder. */
 export function currentDestination(): Destination {
   const { id, path, permission, error } = listing.value;
   if (!isFolderList(path)) return { folderId: "", path: "/", name: t("Files"), refusal: "" };

@@ -1,26 +1,26 @@
-/** What exists in folders of the server. */
+/** Look up existing files and create folders on the server. */
 import { type Answers, call, pages } from "../../lib/api.ts";
 import { compared } from "../../lib/free_names.ts";
 
-const FEW = 8; // up to this many names are looked up one by one, otherwise the folder is listed
+const FEW = 8; // Look up at most this many names individually. For more, list the whole folder.
 const PAGE = 2000;
 
-/** Something that exists on the server. */
+/** A file or folder that exists on the server. */
 export interface Existing {
   id: string;
   isFolder: boolean;
   version: number;
   checksum?: string | undefined;
-  /** The address of whoever stored a file's newest version, and when. */
+  /** The email address of the user who saved the file's latest version, and when they saved it. */
   madeBy?: string | undefined;
   storedAt?: string | undefined;
 }
 
-/** Look up and create folders on the server. */
+/** Server operations for looking up names and creating folders. */
 export interface Drive {
-  /** Return at least what begins with one of the names in a folder, as they are compared. */
+  /** Return the folder's items that start with any of `names`, and possibly others, keyed by normalised name. */
   find(folderId: string, names: string[]): Promise<Map<string, Existing>>;
-  /** Return the ID of a new folder. */
+  /** Create a folder and return its ID. */
   create(folderId: string, name: string): Promise<string>;
 }
 

@@ -1,4 +1,4 @@
-/** Files and folders as the page knows them, and their addresses. */
+/** The web app's model of files and folders, and their URLs. */
 import { type Kind, kindOf } from "../../lib/kinds.ts";
 import { orCached } from "../../lib/offline.ts";
 import { pathTo } from "../../lib/router.ts";
@@ -8,26 +8,26 @@ export type Permission = "own" | "write" | "read";
 
 /** The folder that contains an entry. */
 export interface Parent {
-  /** "/files", or "/shared/ID" for a folder of somebody else. */
+  /** "/files", or "/shared/ID" for another user's folder. */
   base: string;
-  /** The names on the way down from `base`. */
+  /** The path segments below `base`. */
   names: string[];
-  /** The name of the shared folder at `base`; "" in one's own drive. */
+  /** The name of the shared folder at `base`, or "" in the user's own drive. */
   top: string;
   permission: Permission;
 }
 
-/** What the server knows about a picture, video or PDF. */
+/** The server's metadata for an image, video or PDF. */
 export interface Media {
-  /** As the camera's clock showed it, without a zone: "2024-03-15T18:30:12". */
+  /** The camera's local time, without a time zone, such as "2024-03-15T18:30:12". */
   takenAt: string;
-  /** 0 if unknown, like the next two. */
+  /** 0 if unknown. The same applies to `height` and `durationS`. */
   width: number;
   height: number;
   durationS: number;
-  /** Whether it has a thumbnail and a preview, or gets them when they are requested. */
+  /** Whether a thumbnail and preview exist, or will be generated on request. */
   hasPreview: boolean;
-  /** The server has not read it yet, so its date may change. */
+  /** Whether the server has yet to process the file, in which case its date may change. */
   isUnread: boolean;
 }
 
@@ -38,19 +38,19 @@ export interface Entry {
   size: number;
   kind: Kind;
   mime: string;
-  /** The time of change that came with the file, or else the time of upload. */
+  /** The modification time uploaded with the file, or the upload time if there wasn't one. */
   modifiedAt: Date;
-  /** "" unless it is a symbolic link. */
+  /** The target of a symbolic link, or "" for anything else. */
   linkTarget: string;
   version: number;
   isShared: boolean;
   isFavourite: boolean;
-  /** Its owner has hidden it from Photos. */
+  /** Whether the owner has hidden the entry from Photos. */
   isHidden?: boolean | undefined;
   media?: Media | undefined;
-  /** The video of a Live Photo, where a list shows the two as one. */
+  /** A Live Photo's video, in lists that show the photo and video as one item. */
   motions?: Entry[] | undefined;
-  /** "" for a shared file or folder itself. */
+  /** The parent folder's ID, or "" for the top-level file or folder of a share. */
   parentId: string;
   parent: Parent;
 }
@@ -86,7 +86,7 @@ function mediaOf({ takenAt = "", width = 0, height = 0, durationMs, state }: Med
   return { takenAt, width, height, durationS: Number(durationMs ?? 0) / 1000, hasPreview, isUnread };
 }
 
-/** Return the entry of a list that comes from several folders. */
+/** Return an entry for a list that spans several folders. */
 export function foundEntry(found: FoundEntry): Entry {
   const { file, folder, permission = "own" } = found;
   if (permission === "own") return entryBelow(found, OWN, 0);
@@ -94,13 +94,13 @@ export function foundEntry(found: FoundEntry): Entry {
   return entryOf({ ...file, ...folder, ...folder && { parentFolderId: "" } }, parent);
 }
 
-/** Return an entry that was found below a folder. The first `depth` names of its path lead to that folder. */
+/** Return an entry found inside a folder. The first `depth` segments of its path lead to that folder. */
 export function entryBelow({ file, folder, path, motions }: FoundEntry, top: Parent, depth: number): Entry {
   const parent = { ...top, names: namesIn(path).slice(depth, -1) };
   return { ...entryOf({ ...file, ...folder }, parent), motions: motions?.map((video) => entryOf(video, parent)) };
 }
 
-/** Return the files that the entries stand for: a Live Photo has two. */
+/** Return all the files that the entries represent, including the video of each Live Photo. */
 export function withMotions(entries: Entry[]): Entry[] {
   const all = entries.flatMap((entry) => [entry, ...entry.motions ?? []]);
   return [...new Map(all.map((entry) => [entry.id, entry])).values()];
@@ -110,7 +110,7 @@ export function namesIn(path = ""): string[] {
   return path.split("/").filter(Boolean);
 }
 
-/** Return the address that opens an entry. `list`: the address to which a preview returns. */
+/** Return the URL that opens an entry. `list` is the URL that the preview returns to. */
 export function addressOf({ id, name, isFolder, parentId, parent }: Entry, list: string): string {
   if (!isFolder) return previewAddress(id, list);
   return parentId ? pathTo([...parent.names, name], parent.base) : `/shared/${id}`;
@@ -128,17 +128,17 @@ export function addressOfShare({ fileId, isFolder }: SharedFileEntry): string {
   return isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
 }
 
-/** Return the address of a file's bytes. */
+/** Return the URL of a file's content. */
 export function contentUrl({ id, name, version }: Entry): string {
   return `/files/${id}/${encodeURIComponent(name)}?version=${version}`;
 }
 
-/** Return the address of a small square picture of a file, or of one for the whole screen. */
+/** Return the URL of a file's small square thumbnail or full-screen preview. */
 export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size: "thumbnail" | "preview"): string {
   return orCached(`/${size}s/${id}?version=${version}`);
 }
 
-/** Whether to offer renaming, moving and deleting. The server decides. */
+/** Return whether to offer rename, move and delete. The server makes the final decision. */
 export function isChangeable({ parent, parentId }: Entry): boolean {
   return parent.permission !== "read" && parentId !== "";
 }

@@ -1,4 +1,4 @@
-/** Folders, what can be done with files, previews and the trash: what the rest of the page uses. */
+/** The exports that the rest of the web app uses for folders, file actions, previews and the trash. */
 export { newFolder, reportTrashed } from "./actions/changes.ts";
 export { download, follow } from "./actions/download.ts";
 export { forEach } from "./actions/each.ts";

@@ -1,4 +1,4 @@
-/** Folders, what can be done with files, previews and the trash: what loads on demand. */
+/** Lazy-loaded exports for folders, file actions, previews and the trash. */
 export { copy, move } from "./actions/elsewhere.ts";
 export { moveTo } from "./actions/placing.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";

@@ -1,4 +1,4 @@
-/** A short guide with pictures, and the operator's contact. Strangers see it, too. */
+/** A short illustrated guide with the admin's contact details. Available without signing in. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { loadBundle } from "../../lib/bundles.ts";
@@ -10,7 +10,7 @@ import { Contact } from "../../ui/brand.tsx";
 import { b, rich } from "../../ui/rich.tsx";
 import type { Topic } from "./guide.ts";
 
-/** The text is a bundle of its own, because every phone that installs the page loads later.js. */
+/** Load the guide's text. It has its own bundle because every phone that installs the web app downloads later.js. */
 async function loadGuide(): Promise<typeof import("./guide.ts")> {
   const [guide] = await Promise.all([loadBundle<typeof import("./guide.ts")>("help.js"), loadMessages("help")]);
   return guide;
@@ -34,7 +34,7 @@ export function HelpPage(): JSX.Element {
   );
 }
 
-/** Its picture loads when it is opened. */
+/** A collapsible topic. The screenshot isn't loaded until the topic is expanded. */
 function Chapter({ topic }: { topic: Topic }): JSX.Element {
   const { name, title, picture, pictureCurrency } = topic;
   const steps = start.hasNoCodes && topic.stepsWithoutMail || topic.steps;

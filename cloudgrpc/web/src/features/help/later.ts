@@ -1,2 +1,2 @@
-/** The guide for customers: what loads on demand. */
+/** Lazy-loaded exports for the user guide. */
 export { HelpPage } from "./help.tsx";

@@ -1,4 +1,4 @@
-/** What the menu of files and folders offers for sharing them. */
+/** Sharing actions for the file and folder menu. */
 import { plural, t } from "../../lib/language.ts";
 import { parse } from "../../lib/router.ts";
 import { withLater } from "../../ui/lazy.tsx";
@@ -22,7 +22,7 @@ export function sharingActions(entries: Entry[]): Action[] {
     ...place === "photos" && { bar: "all", isCommon: true },
     run: () => withLater<Later>(({ addToAlbum }) => addToAlbum(entries)),
   };
-  // Other people's files cannot be shared on, but an album takes copies of their photos.
+  // Other people's files can't be reshared, but their photos can be copied into an album.
   if (entries.some(({ parent }) => parent.permission !== "own")) {
     return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum] : [];
   }

@@ -1,2 +1,2 @@
-/** Public links, and sharing with people: what the rest of the page uses. */
+/** Exports used by the rest of the web app for public links and sharing. */
 export { sharingActions } from "./actions.ts";

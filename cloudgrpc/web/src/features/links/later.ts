@@ -1,4 +1,4 @@
-/** Public links, albums, and sharing with people: what loads on demand. */
+/** Lazy-loaded exports for public links, albums and sharing. */
 export { AddingBar } from "./albums/adding.tsx";
 export { addToAlbum, removeFromAlbum } from "./albums/changes.tsx";
 export { AlbumsPage } from "./albums/pages.tsx";

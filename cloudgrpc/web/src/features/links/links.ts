@@ -1,4 +1,4 @@
-/** Public links: read, describe and copy them. */
+/** Fetch, classify and copy public links. */
 import { call, pages } from "../../lib/api.ts";
 import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
@@ -22,7 +22,7 @@ export interface Links {
   maxDays: number;
 }
 
-/** Return the links to a file or an album, or else all, and what the server allows. */
+/** Return the links to a file or album (or all links if neither is given), and the server's link settings. */
 export async function linksOf({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
   let found: Links = { links: [], enabled: false, maxDays: 0 };
   for await (const page of pages((pageToken) => call("SharingService/ListLinks", { fileId, albumId, pageToken }))) {
@@ -35,7 +35,7 @@ export function isInvitation({ access = "" }: LinkInfo): boolean {
   return access.startsWith("join_");
 }
 
-/** Copy a link for downloading, and create it if there is none. `show`: for a browser that refuses to copy. */
+/** Copy a download link, creating one if necessary. `show` is called if the browser blocks copying. */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
   const options = { hidePosition: true };
   const link = linksOf({ fileId }).then(async ({ links, enabled }) =>
@@ -50,18 +50,18 @@ export async function copyLinkTo(fileId: string, show: () => void): Promise<void
   }
 }
 
-/** A link that was made for somebody or allows more is never handed to the next person unseen. */
+/** Whether a link is safe to reuse unseen. One that was made for a specific person, or allows more, never is. */
 function isPlain({ url, state, access, label, hasPassword, maxDownloads, hidePosition }: LinkInfo): boolean {
   if (!hidePosition) return false;
   return !!url && state === "active" && access === "read" && !label && !hasPassword && !maxDownloads;
 }
 
-/** Put a link's address on the clipboard, and return whether the browser allowed it. */
+/** Copy a link's URL to the clipboard, and return whether the browser allowed it. */
 export async function copyLink(link: LinkInfo | Promise<LinkInfo>): Promise<boolean> {
   const text = async () => (await link).url || Promise.reject();
   try {
     if (!globalThis.ClipboardItem) return await copyText(await text());
-    // Safari allows it only within the click, so it gets a promise.
+    // Safari only allows clipboard writes during the click, so pass a promise instead of waiting for the URL.
     const blob = text().then((url) => new Blob([url], { type: "text/plain" }));
     blob.catch(() => {});
     await navigator.clipboard.write([new ClipboardItem({ "text/plain": blob })]);

@@ -1,4 +1,4 @@
-/** Put any number of files into an album, although one call takes only some. */
+/** Add or remove any number of album files, in batches that fit the per-request limit. */
 import { call } from "../../lib/api.ts";
 import { inBatches } from "../../lib/batches.ts";
 

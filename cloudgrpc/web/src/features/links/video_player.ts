@@ -1,4 +1,4 @@
-/** On a link's page: say if the browser cannot play a video, and change to its small copy once that exists. */
+/** Video player on public link pages. Reports unplayable videos, and switches to the smaller copy once it's ready. */
 import { switchSource, watchCopy } from "../../lib/video_copies.ts";
 
 const video = document.querySelector("video")!;
@@ -11,7 +11,7 @@ function explain(): void {
 }
 
 function check(): void {
-  // A browser that lacks the codec of the picture would play the sound alone.
+  // A browser that doesn't support the video codec would play only the audio.
   hasFailed = video.error ? video.error.code !== MediaError.MEDIA_ERR_NETWORK : !!video.readyState && !video.videoWidth;
   explain();
 }

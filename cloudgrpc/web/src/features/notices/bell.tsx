@@ -1,4 +1,4 @@
-/** The way to the notices, with the number of new ones. It also tells the gateway the person's language and zone. */
+/** The notifications button with its unread count. It also sends the user's language and time zone to the gateway. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";

@@ -1,2 +1,2 @@
-/** Notices: what a first visit needs. */
+/** Notification exports needed for the initial page load. */
 export { announcement, Bell } from "./bell.tsx";

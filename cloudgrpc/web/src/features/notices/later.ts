@@ -1,3 +1,3 @@
-/** Notices: what loads on demand. */
+/** Lazy-loaded exports for notifications. */
 export { NoticesPage, StopMailsPage } from "./notices.tsx";
 export { AskingPage, TermsPage } from "./terms.tsx";

@@ -1,4 +1,4 @@
-/** The list of notices, the choice of mails and SMS, and the page behind a mail's link that stops such mails. */
+/** The notification list, email and SMS preferences, and the unsubscribe page that emails link to. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
@@ -99,7 +99,7 @@ function Choice(
   );
 }
 
-/** Return the words for the topic that a token stops. The gateway begins each token with its topic's prefix. */
+/** Return the text for the topic that a token unsubscribes from. The gateway prefixes each token with its topic. */
 function topicWords(mailToken: string): { title: string; stopped: string; resume: string } {
   if (mailToken.startsWith("announcements-")) {
     return {
@@ -117,9 +117,9 @@ function topicWords(mailToken: string): { title: string; stopped: string; resume
   };
 }
 
-/** It needs no account. Only the button acts, because mail scanners open links. */
+/** Works without signing in. Nothing changes until the button is pressed, because email scanners open links. */
 export function StopMailsPage(): JSX.Element {
-  // The link in a mail's text has the token as its fragment, and the one in its header has it in the query.
+  // The link in the email body has the token in its fragment. The link in the email header has it in the query string.
   const mailToken = new URLSearchParams(location.search).get("token") ?? location.hash.slice(1);
   const words = topicWords(mailToken);
   const [isStopped, setStopped] = useState(false);

@@ -1,4 +1,7 @@
-/** The terms, which strangers can read too, and the notes that ask for a look at them or at an announcement. */
+/**
+ * The terms page (available without signing in), and the banners that prompt users to read new terms or an
+ * announcement.
+ */
 import type { JSX } from "preact";
 import { call } from "../../lib/api.ts";
 import { language, t } from "../../lib/language.ts";
@@ -11,7 +14,7 @@ import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
 import { announcement } from "./bell.tsx";
 
-/** A short first line without punctuation is the heading of its paragraph. */
+/** Render a paragraph. A short first line without punctuation becomes its heading. */
 function paragraph(text: string): JSX.Element {
   const [, heading, rest = text] = /^([^\n.,:;!?]{1,60})\n([^]+)/.exec(text) ?? [];
   return (

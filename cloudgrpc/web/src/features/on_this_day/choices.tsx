@@ -1,4 +1,4 @@
-/** The part of the account's page that switches "On this day" on or off, and shows hidden days again. */
+/** The section of the account page for turning "On this day" on or off and unhiding days. */
 import type { JSX } from "preact";
 import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
@@ -23,7 +23,7 @@ function Choices(): JSX.Element {
   const choose = (change: SetOnThisDayChoicesRequest) =>
     changeChoices(change).then(loaded.set, (error) => {
       toast(errorText(error));
-      // Drawing the stored choices again puts the checkbox back.
+      // Re-render the saved settings to reset the checkbox.
       loaded.set({ ...loaded.data });
     });
   return (

@@ -1,4 +1,6 @@
-/** Read the photos from this day in earlier years, and change which days are shown. The server keeps these choices. */
+/**
+ * Fetch photos taken on this day in previous years, and change which days are shown. The server stores these settings.
+ */
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { call } from "../../lib/api.ts";
@@ -8,19 +10,19 @@ import { serverNow } from "../../lib/session.ts";
 import { type Entry, foundEntry, reads } from "../files/index.ts";
 
 export interface EarlierDay {
-  /** Such as "2024-03-15". */
+  /** A date such as "2024-03-15". */
   day: string;
   photos: Entry[];
 }
 
-// The timeline waits this long for the first answer, because a row that came later would push its photos down.
+// How long the timeline waits for the first response. A row that appeared later would push the photos down.
 const PATIENCE_MS = 1500;
 
-/** This outlives the page, so that the row is there at once when the person returns from a photo. */
+/** Kept outside the component so that the row appears immediately when the user returns from a photo. */
 const earlierDays = signal<EarlierDay[] | undefined>(undefined);
 let requestCount = 0;
 
-/** Return the days to show, or undefined while the first answer is worth waiting for. */
+/** Return the days to show, or undefined while still waiting for the first response. */
 export function useEarlierDays(): EarlierDay[] | undefined {
   useEffect(() => void readDays(), [localToday(), reads.value]);
   useEffect(() => {
@@ -36,7 +38,7 @@ export function useEarlierDays(): EarlierDay[] | undefined {
   return earlierDays.value;
 }
 
-/** Store a change of the choices, and return all of them. A day that is hidden by it leaves the row at once. */
+/** Save a settings change and return all the settings. Newly hidden days are removed from the row immediately. */
 export async function changeChoices(change: SetOnThisDayChoicesRequest): Promise<OnThisDayChoices> {
   const { choices = {} } = await call("FileService/SetOnThisDayChoices", change);
   earlierDays.value = earlierDays.value?.filter(({ day }) => choices.enabled && !choices.hiddenDays?.includes(day));
@@ -44,17 +46,19 @@ export async function changeChoices(change: SetOnThisDayChoicesRequest): Promise
   return choices;
 }
 
-/** "15 March 2024" for "2024-03-15", in every time zone. */
+/** Format "2024-03-15" as "15 March 2024", regardless of time zone. */
 export function fullDayName(day: string): string {
   return written(new Date(`${day}T00:00:00Z`), { day: "numeric", month: "long", year: "numeric", timeZone: "UTC" });
 }
 
-/** Nobody asked for the row, so a failure is neither retried nor reported. The answer is not kept for offline use. */
+/**
+ * The user didn't ask for this row, so failures aren't retried or reported. The response isn't cached for offline use.
+ */
 async function readDays(): Promise<void> {
   const number = ++requestCount;
   try {
     const { days = [] } = await call("FileService/ListOnThisDay", { today: localToday() }, { isPatient: false });
-    // An answer that was overtaken may still have a day that has been hidden since.
+    // Ignore a superseded response, which may include a day that has since been hidden.
     if (number !== requestCount) return;
     earlierDays.value = days.map(({ day = "", photos = [] }) => ({ day, photos: photos.map(foundEntry) }));
   } catch {
@@ -62,7 +66,7 @@ async function readDays(): Promise<void> {
   }
 }
 
-/** Return the date where the person is. The phone's clock may be wrong by years, so only its time zone is used. */
+/** Return the user's local date. The phone's clock may be years off, so only its time zone is used. */
 export function localToday(): string {
   return localInput(serverNow()).slice(0, 10);
 }

@@ -1,4 +1,4 @@
-/** Photos from this day in earlier years: what loads on demand. */
+/** Lazy-loaded exports for "On this day". */
 export { OnThisDayChoices } from "./choices.tsx";
 export { useEarlierDays } from "./days.ts";
 export { OnThisDayRow } from "./row.tsx";

@@ -1,4 +1,4 @@
-/** The row above the timeline with thumbnails from this day in earlier years. */
+/** The row of thumbnails above the timeline, showing photos taken on this day in previous years. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { errorText } from "../../lib/errors.ts";
@@ -11,7 +11,7 @@ import { IconButton } from "../../ui/parts.tsx";
 import { addressOf, type Entry, Look } from "../files/index.ts";
 import { changeChoices, type EarlierDay, fullDayName, localToday } from "./days.ts";
 
-/** The photo that was opened from the row, until the person returns from it. */
+/** The ID of the photo opened from the row. Cleared when the user returns from it. */
 let openedId = "";
 
 export function OnThisDayRow({ days }: { days: EarlierDay[] }): JSX.Element | null {
@@ -38,7 +38,7 @@ export function OnThisDayRow({ days }: { days: EarlierDay[] }): JSX.Element | nu
 
 function Tile({ photo, day, beginsDay }: { photo: Entry; day: string; beginsDay: boolean }): JSX.Element {
   const tile = useRef<HTMLLIElement>(null);
-  // The focus returns here after the viewer. Otherwise the timeline would take it, and scroll back by years.
+  // Restore focus here when the viewer closes. Otherwise the timeline would take focus and scroll back by years.
   useLayoutEffect(() => {
     if (openedId !== photo.id) return;
     openedId = "";
@@ -72,7 +72,7 @@ function openChoices(button: Element, days: EarlierDay[]): void {
   openMenu(button, t("On this day"), [hiding, [switchingOff]]);
 }
 
-/** Store a change and say so. Undo stores the `opposite` change. */
+/** Save a change and confirm it with a toast. Undo saves the `opposite` change. */
 function choose(change: SetOnThisDayChoicesRequest, success: string, opposite: SetOnThisDayChoicesRequest): void {
   changeChoices(change).then(
     () => toast(success, async () => void await changeChoices(opposite)),

@@ -1,11 +1,14 @@
-/** Create a passkey and sign in with it. Older browsers cannot read or write WebAuthn's JSON, so this converts it. */
+/**
+ * Create passkeys and sign in with them. WebAuthn JSON is converted by hand because older browsers can't read or write
+ * it.
+ */
 import { signal } from "@preact/signals";
 import { call } from "../../lib/api.ts";
 import { STAYS } from "../../lib/offline.ts";
 import { start } from "../../lib/session.ts";
 import { signalUnknown } from "./signals.ts";
 
-/** "later": she declined, and is asked once more after a payment. "": she was not asked. */
+/** "later" means the user declined and will be asked once more after a payment. "" means they haven't been asked. */
 type Choice = "" | "has" | "later" | "never";
 
 const CHOICE = "passkey";
@@ -23,17 +26,17 @@ export async function addPasskey(): Promise<void> {
   const { options } = await call("AuthService/ListPasskeys", {});
   const publicKey = withBytes(options);
   const passkey = await navigator.credentials.create({ publicKey }).catch((error) => {
-    if (error.name !== "InvalidStateError") throw error; // the device has one of the account's passkeys already
+    if (error.name !== "InvalidStateError") throw error; // the device already has a passkey for this account
   });
   if (passkey) await call("AuthService/AddPasskey", { passkey: asJson(passkey) });
   choose("has");
 }
 
-/** `email`: the only account that may open. */
+/** Sign in with a passkey. If `email` is given, only that account is accepted. */
 export async function signInByPasskey(email = ""): Promise<void> {
   const { options } = await call("AuthService/BeginPasskey", {});
   const passkey = await navigator.credentials.get({ publicKey: withBytes(options) }) as PublicKeyCredential;
-  // Her phone may have answered for somebody else's computer.
+  // The user may be using their phone to sign in on someone else's computer.
   const isHere = passkey.authenticatorAttachment !== "cross-platform";
   const staySignedIn = isHere && localStorage.getItem(STAYS) !== "no";
   await call("AuthService/Login", { email, passkey: asJson(passkey), staySignedIn }).catch((error) => {

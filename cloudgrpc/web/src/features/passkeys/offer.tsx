@@ -1,4 +1,4 @@
-/** Offer a passkey on a device that is the person's own, and that has a lock. */
+/** Offer to add a passkey if the device is the user's own and has a screen lock. */
 import type { JSX } from "preact";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
@@ -38,7 +38,7 @@ export function PasskeyOffer({ isAfterPayment = false }: { isAfterPayment?: bool
   );
 }
 
-/** Browsers do not tell whether the person cancelled or has no passkey. */
+/** Browsers don't reveal whether the user cancelled or has no passkey. */
 export function PasskeyError({ error }: { error: unknown }): JSX.Element | null {
   if (!error) return null;
   return (

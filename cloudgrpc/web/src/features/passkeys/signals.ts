@@ -1,12 +1,13 @@
 /**
- * Tell the browser which passkeys the drive has removed, so that it stops offering them (WebAuthn's Signal API).
+ * Tell the browser which passkeys the server has removed, so that it stops offering them (WebAuthn's Signal API).
  *
- * A password manager may delete a passkey for good after a signal, so only the gateway's definite answers cause one.
- * Older browsers lack these methods. A signal that fails is ignored, because the gateway refuses the passkey anyway.
+ * A signal may cause a password manager to delete a passkey permanently, so signals are only sent after a definite
+ * response from the gateway. Older browsers don't have these methods. Failed signals are ignored, because the gateway
+ * rejects the passkey anyway.
  */
 import { start } from "../../lib/session.ts";
 
-/** All IDs are in base64url. */
+/** All IDs are base64url-encoded. */
 interface Signals {
   signalUnknownCredential?(options: { rpId?: string; credentialId: string }): Promise<void>;
   signalAllAcceptedCredentials?(
@@ -16,12 +17,12 @@ interface Signals {
 
 const browser = globalThis.PublicKeyCredential as Signals | undefined;
 
-/** Report a passkey that no account has. */
+/** Report a passkey that doesn't belong to any account. */
 export function signalUnknown(credentialId: string): void {
   browser?.signalUnknownCredential?.({ rpId: start.passkeyHost, credentialId }).catch(() => {});
 }
 
-/** Report all passkeys of the account. The `options` of ListPasskeys name each of them, as one not to create again. */
+/** Report all of the account's passkeys. The `options` from ListPasskeys list them as credentials to exclude. */
 export function signalAccepted(options?: string): void {
   if (!options) return;
   const { user, excludeCredentials = [] } = JSON.parse(options);

@@ -1,6 +1,6 @@
 /**
- * The page of a gift's link, at /gift#CODE. It asks before it redeems, because the buyer may open her own link to try
- * it, and a shared phone may be signed in to another account.
+ * The gift link page, /gift#CODE. It asks before redeeming, because the customer may open their own link to test it,
+ * and a shared phone may be signed in to a different account.
  */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -29,7 +29,7 @@ function Gift({ code }: { code: string }): JSX.Element {
     const { payment } = await callOnce("PaymentService/RedeemVoucher", { code });
     showRedemption(payment!.paymentId!);
   };
-  // The preview names a payment if this account has accepted the gift before.
+  // The preview includes a payment ID if this account has already accepted the gift.
   const earlierId = preview.data?.paymentId;
   useEffect(() => {
     if (earlierId) showRedemption(earlierId);
@@ -70,7 +70,7 @@ function Gift({ code }: { code: string }): JSX.Element {
   );
 }
 
-/** The link leaves the browser's history, and its code with it. */
+/** Replace the history entry so that the link and its code don't stay in the browser's history. */
 function showRedemption(paymentId: string): void {
   go(`/payment/${paymentId}`, { replace: true });
 }

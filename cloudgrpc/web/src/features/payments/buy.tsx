@@ -1,4 +1,7 @@
-/** Begin a purchase: how much at /buy?need=WAITING_BYTES, and which number at /buy/TIER?quantity=N or /buy?renew=1. */
+/**
+ * Start a purchase: choose the storage at /buy?need=WAITING_BYTES, then the phone number at /buy/TIER?quantity=N or
+ * /buy?renew=1.
+ */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -36,11 +39,14 @@ import { Summary } from "./summary.tsx";
 import { refusalText } from "./texts.ts";
 import { Voucher } from "./voucher.tsx";
 
-/** Stays for another try. Until something is typed, the field has the number that last paid for the plan. */
+/**
+ * The phone number entered, kept for retries. Until the user types, the field shows the number that last paid for the
+ * plan.
+ */
 export const typed = signal<string | undefined>(undefined);
 
 export function BuyPage(): JSX.Element {
-  // Only the account tells whether this browser keeps an order of it.
+  // Saved orders are stored per account, so the account has to be loaded first.
   const known = useLoaded(async () => account.value ?? await refreshAccount(), isOnline.value);
   return account.value ? <Purchase /> : <Shown of={known}>{() => null}</Shown>;
 }
@@ -97,12 +103,12 @@ function forThisPurchase(offer: Offer): Offer {
   return isBuyingGift() ? asGiftOffer(offer) : offer;
 }
 
-/** The form leaves the browser's history, so that "back" does not offer to pay again. */
+/** Replace the form's history entry so that going back doesn't offer to pay again. */
 function showPayment(paymentId: string): void {
   go(`/payment/${paymentId}`, { replace: true });
 }
 
-/** A drive without a shop has no such page, so old links lead to the storage. */
+/** Shown when storage isn't on sale. If the site has no shop at all, old links redirect to the storage page. */
 function NotSold({ hasNoShop }: { hasNoShop: boolean }): JSX.Element | null {
   useEffect(() => {
     if (hasNoShop) go("/storage", { replace: true });
@@ -122,7 +128,7 @@ function NotSold({ hasNoShop }: { hasNoShop: boolean }): JSX.Element | null {
 interface StepProps {
   offer: Offer;
   ordered: (order: Order) => void;
-  /** Read the offer again. */
+  /** Fetch the offer again. */
   reload: () => unknown;
 }
 
@@ -131,7 +137,7 @@ interface PayProps extends StepProps {
   isRenewal?: boolean;
 }
 
-/** Repeat the last purchase with a duration, or propose its nearest equal if the tier is gone. */
+/** Repeat the last time-limited purchase, or suggest the closest match if its tier no longer exists. */
 function Renewal(props: StepProps): JSX.Element {
   const { offer } = props;
   const { tierId, quantity } = offer.plan!;
@@ -156,7 +162,9 @@ function Renewal(props: StepProps): JSX.Element {
   );
 }
 
-/** Offer Campay's form, the operator's own numbers, or both. An open payment of the tier is continued instead. */
+/**
+ * Offer the Campay form, the admin's payment numbers, or both. If the tier has an open payment, resume that instead.
+ */
 function HowToPay(props: PayProps): JSX.Element | null {
   const { offer, choice, reload, isRenewal } = props;
   const { openPaymentId } = choice.tier;
@@ -211,7 +219,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
   const field = useRef<HTMLInputElement>(null);
   const [isTried, setTried] = useState(false);
   useEffect(() => {
-    // With a known number, or with other ways to pay, the keyboard would hide a button.
+    // Don't focus the field if the number is known or there are other ways to pay: the keyboard would hide a button.
     if (!localNumber(number) && !offer.places) field.current?.focus();
   }, []);
   const phoneNumber = localNumber(number);
@@ -221,9 +229,10 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
   const pay = async () => {
     setTried(true);
     if (!provider) return field.current?.focus();
-    // Another device may have begun this purchase. And without a line it stays certain that nothing was sent.
+    // Another device may have started this purchase. Also, if we're offline, failing here guarantees that no order was
+    // sent.
     const { tiers } = forThisPurchase(await callOnce("PaymentService/GetStorageTiers", {}));
-    if (!field.current) return; // the person has left
+    if (!field.current) return; // the user has left the page
     const begun = tiers?.find((each) => each.tierId === tierId)?.openPaymentId;
     if (begun) showPayment(begun);
     else {ordered(
@@ -284,7 +293,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
   );
 }
 
-/** In the place of both steps until the outcome of an order is known. */
+/** Shown instead of the first two steps until the order's outcome is known. */
 function Sending(
   { order, isNew, ended }: { order: Order; isNew: boolean; ended: (outcome: Outcome) => void },
 ): JSX.Element {

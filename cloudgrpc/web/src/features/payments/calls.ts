@@ -1,4 +1,4 @@
-/** Ask the gateway about payments, again and again, on a line that may fall silent. */
+/** Payment requests and polling, designed for connections that may stall. */
 import { useEffect } from "preact/hooks";
 import { type Answers, ApiError, bodyOf, isOnline, lostLine, type Method, type Requests, send } from "../../lib/api.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
@@ -8,7 +8,7 @@ export const ENDED_POLL_MS = 10_000;
 const READ_MS = 15_000;
 const RECENT = 100;
 
-/** Call once, with a time limit: a dead mobile line reports no error for minutes. */
+/** Make a request with a timeout and no retries. A dead mobile connection can take minutes to report an error. */
 export async function callOnce<M extends Method>(
   method: M,
   request: Requests[M],
@@ -31,12 +31,12 @@ export function isOpen({ status }: PaymentRecord): boolean {
   return status === "pending" || status === "processing";
 }
 
-/** Whether the buyer sends the money to the operator's own number. */
+/** Whether the customer sends the money directly to one of the admin's payment numbers. */
 export function isTransfer({ provider }: { provider?: string }): boolean {
   return provider === "transfer";
 }
 
-/** Whether a payment may end within seconds. A transfer takes hours, and frequent polls would cost mobile data. */
+/** Whether a payment may finish within seconds. Transfers take hours, so frequent polling would waste mobile data. */
 export function endsSoon(payment: PaymentRecord): boolean {
   return isOpen(payment) && !isTransfer(payment);
 }
@@ -45,7 +45,9 @@ export async function recentPayments(): Promise<PaymentRecord[]> {
   return (await callOnce("PaymentService/GetPaymentHistory", { limit: RECENT })).payments ?? [];
 }
 
-/** Read a payment. This call waits for Campay, so the history answers while Campay is silent. */
+/**
+ * Fetch a payment. The status check waits for Campay, so fall back to the payment history if Campay doesn't respond.
+ */
 export async function readPayment(paymentId: string): Promise<Answers["PaymentService/CheckPaymentStatus"]> {
   try {
     return await callOnce("PaymentService/CheckPaymentStatus", { paymentId });
@@ -57,7 +59,9 @@ export async function readPayment(paymentId: string): Promise<Answers["PaymentSe
   }
 }
 
-/** Repeat `look` while the page is seen, one at a time, and at once when the person or the line comes back. */
+/**
+ * Poll `look` while the page is visible, one call at a time, and immediately when the user or the connection returns.
+ */
 export function usePolling(look: () => Promise<unknown>, everyMs: number, key: unknown = ""): void {
   useEffect(() => {
     if (!everyMs) return;

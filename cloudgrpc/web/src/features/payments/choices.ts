@@ -1,4 +1,7 @@
-/** Which tier to propose, how many of it, and what buying it will do. The gateway's rule is in core/payments/plans.py. */
+/**
+ * Choose which tier and quantity to suggest, and predict the effect of buying it. The gateway's rule is in
+ * core/payments/plans.py.
+ */
 import type {
   GetStorageTiersResponse as Offer,
   PaymentRecord,
@@ -10,7 +13,7 @@ const MAX_QUANTITY = 100;
 const MAX_PRICE_XAF = 100_000_000;
 const DAY_MS = 86_400_000;
 
-/** This many of a tier. Storage and price are those of all of them. */
+/** A tier and a quantity. The storage and price are totals for that quantity. */
 export interface Choice {
   tier: StorageTier;
   quantity: number;
@@ -19,12 +22,12 @@ export interface Choice {
   days: number;
 }
 
-/** Return the durations on sale, the shortest first and 0 for no end last. */
+/** Return the durations on sale, shortest first, with 0 (no expiry) last. */
 export function durationsOf(tiers: StorageTier[]): number[] {
   return [...new Set(tiers.map(({ days = 0 }) => days))].sort((a, b) => (a || Infinity) - (b || Infinity));
 }
 
-/** Return the offer for a gift, on which the buyer's own plan, needs and open payments have no bearing. */
+/** Return the offer for a gift, which ignores the customer's own plan, storage needs and open payments. */
 export function asGiftOffer(offer: Offer): Offer {
   const tiers = offer.tiers?.map((tier) => ({ ...tier, openPaymentId: tier.openGiftPaymentId }));
   return { ...offer, tiers, plan: undefined, sources: undefined, neededBytes: undefined };
@@ -40,12 +43,12 @@ export function choiceOf(tier: StorageTier, wanted = 1): Choice {
   return { tier, quantity, storageBytes, priceXaf: quantity * tier.priceXaf!, days: tier.days ?? 0 };
 }
 
-/** Return what is really charged. Outside production the gateway caps it, which the single tiers reveal. */
+/** Return the amount actually charged. Outside production the gateway caps it; the tiers' amounts reveal the cap. */
 export function chargedXaf({ priceXaf }: Choice, { tiers = [] }: Offer): number {
   return Math.min(priceXaf, tiers.find((tier) => tier.amountXaf! < tier.priceXaf!)?.amountXaf ?? priceXaf);
 }
 
-/** A tier with a duration takes the place of the plan, so only the difference is gained. */
+/** A time-limited tier replaces the current plan, so the customer only gains the difference. */
 function replacedBytes({ days }: StorageTier, { plan }: Offer): number {
   return days ? Number(plan?.storageBytes ?? 0) : 0;
 }
@@ -54,7 +57,7 @@ export function suffices(choice: Choice, neededBytes: number, offer: Offer): boo
   return !neededBytes || choice.storageBytes - replacedBytes(choice.tier, offer) >= neededBytes;
 }
 
-/** Return each tier as often as it takes, and the plan's tier at least as often as last time. */
+/** Return a choice for each tier, in the quantity needed. For the plan's tier, use at least the previous quantity. */
 export function choicesFor(neededBytes: number, offer: Offer): Choice[] {
   return (offer.tiers ?? []).map((tier) => {
     const needed = neededBytes && (neededBytes + replacedBytes(tier, offer)) / Number(tier.storageBytes);
@@ -62,7 +65,7 @@ export function choicesFor(neededBytes: number, offer: Offer): Choice[] {
   });
 }
 
-/** Return the last purchase if it suffices, otherwise the cheapest choice that does, otherwise the largest. */
+/** Return the last purchase if it's enough, otherwise the cheapest choice that is, otherwise the largest. */
 export function proposal(neededBytes: number, offer: Offer): Choice {
   const all = choicesFor(neededBytes, offer);
   const enough = all.filter((choice) => suffices(choice, neededBytes, offer)).sort(byPrice);
@@ -74,7 +77,9 @@ function byPrice(a: Choice, b: Choice): number {
   return a.priceXaf - b.priceXaf || a.quantity - b.quantity || b.storageBytes - a.storageBytes;
 }
 
-/** Return what takes the place of a purchase whose tier is gone: as much storage, for the nearest duration. */
+/**
+ * Return a replacement for a purchase whose tier no longer exists: at least as much storage, for the closest duration.
+ */
 export function successor(last: PaymentRecord, { tiers = [] }: Offer): Choice | undefined {
   const lastBytes = Number(last.storageBytes);
   const distance = ({ days }: Choice) => days ? Math.abs(days - last.days!) : Number.MAX_SAFE_INTEGER;
@@ -83,7 +88,7 @@ export function successor(last: PaymentRecord, { tiers = [] }: Offer): Choice | 
     .sort((a, b) => distance(a) - distance(b) || byPrice(a, b))[0];
 }
 
-/** Return what a choice saves against buying the same storage for the shortest duration, in percent. */
+/** Return the percentage saved compared with buying the same storage for the shortest duration. */
 export function savedPercent({ tier }: Choice, { tiers = [] }: Offer): number {
   const [shortest] = tiers.filter((each) => each.days && each.storageBytes === tier.storageBytes)
     .sort((a, b) => a.days! - b.days!);
@@ -94,19 +99,19 @@ export interface Forecast {
   begins: "now" | "at the end" | "after a larger one";
   from: Date;
   until: Date;
-  /** The smaller periods that it replaces, and the further days that they are worth. */
+  /** The periods with less storage that this purchase replaces, and the extra days credited for them. */
   replaced: StorageSource[];
   creditedDays: number;
 }
 
-/** Return which part of a day of the choice one day of a smaller purchase pays for. */
+/** Return the fraction of a day of `choice` that one day of a smaller purchase is worth. */
 function worthOfDay(old: PaymentRecord, choice: Choice): number {
-  // Prices in two currencies cannot be compared, so the sizes decide then.
+  // Prices in different currencies can't be compared, so use the storage sizes instead.
   if (old.currency !== choice.tier.currency) return Number(old.storageBytes) / choice.storageBytes;
   return Math.min(1, old.priceXaf! * choice.days / (old.days! * choice.priceXaf));
 }
 
-/** Return the period of a choice with a duration. Periods whose payments are not given count for no days. */
+/** Predict the period of a time-limited choice. Replaced periods whose payment isn't in `payments` earn no credit. */
 export function forecast(choice: Choice, { sources = [] }: Offer, payments: PaymentRecord[], now: number): Forecast {
   const periods = sources.filter(({ validUntil = "" }) => Date.parse(validUntil) > now);
   const replaced = periods.filter(({ storageBytes }) => Number(storageBytes) < choice.storageBytes);

@@ -1,4 +1,4 @@
-/** Buying for somebody else: the choice, and the voucher that the buyer sends once she has paid. */
+/** Buying storage as a gift: the gift checkbox, and the voucher that the customer sends after paying. */
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
@@ -22,7 +22,10 @@ export function GiftChoice(): JSX.Element {
   );
 }
 
-/** Gifts that wait for the operator do not prevent a further one. They are named, so that nobody pays twice by mistake. */
+/**
+ * Gifts awaiting the admin's confirmation don't block another purchase, so list them to prevent paying twice by
+ * mistake.
+ */
 export function WaitingGifts(): JSX.Element {
   const { data: payments = [] } = useLoaded(recentPayments);
   const waiting = payments.filter((payment) =>
@@ -46,7 +49,7 @@ export function WaitingGifts(): JSX.Element {
   );
 }
 
-/** Above the receipt of a gift: what became of it, and how to send it while nobody has used it. */
+/** Shown above a gift's receipt: its status and, if it's still unused, ways to send it. */
 export function GiftState({ payment }: OfPayment): JSX.Element {
   const [title, text] = sentencesOf(payment);
   return (
@@ -73,7 +76,7 @@ function sentencesOf({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message
   return [msg("Your gift is ready to send"), msg("The gift is paid for and hasn't been used yet.")];
 }
 
-/** This part is not printed, because a receipt goes to people who must not get the code. */
+/** This section isn't printed, because receipts are passed to people who mustn't see the code. */
 function SendGift({ payment }: OfPayment): JSX.Element {
   const { paymentId } = payment;
   const voucher = useLoaded(() => callOnce("PaymentService/IssueGiftVoucher", { paymentId }), paymentId);

@@ -1,4 +1,4 @@
-/** On the storage page: what more storage costs, and the payments so far. */
+/** The price list and payment history on the storage page. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { pages } from "../../lib/api.ts";
@@ -19,7 +19,7 @@ import { Voucher } from "./voucher.tsx";
 
 const PAGE = 20;
 
-/** Lead back to the open payments, those of gifts included. */
+/** Links to the user's open payments, including those for gifts. */
 export function UnfinishedPayments(): JSX.Element | null {
   if (!offer.value) return null;
   return (
@@ -57,7 +57,7 @@ export function Prices(): JSX.Element {
   );
 }
 
-/** What stands in place of the prices on a drive that sells nothing. */
+/** Shown instead of the prices on a site that doesn't sell storage. */
 function AskOperator(): JSX.Element {
   const { operatorName, hasUnusedVouchers } = offer.value ?? {};
   return (

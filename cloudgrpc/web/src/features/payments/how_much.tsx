@@ -1,4 +1,4 @@
-/** The first step of a purchase: which tier, for how long, and how many of it. */
+/** The first step of a purchase: choosing the tier, duration and quantity. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { lasting, money, size } from "../../lib/format.ts";
@@ -84,7 +84,7 @@ export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
   );
 }
 
-/** Warn of a choice after which the files would still not fit, such as a renewal of what has become too small. */
+/** Warn if the user's files still wouldn't fit after this purchase, such as when renewing a plan they've outgrown. */
 export function TooLittle({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element | null {
   const neededBytes = Number(offer.neededBytes ?? 0);
   return suffices(choice, neededBytes, offer) ? null : (

@@ -1,4 +1,4 @@
-/** Buying storage, payments and receipts: what loads on demand. */
+/** Lazy-loaded exports for purchases, payments and receipts. */
 export { GiftPage } from "./accept_gift.tsx";
 export { BuyPage } from "./buy.tsx";
 export { History, Prices, UnfinishedPayments } from "./history.tsx";

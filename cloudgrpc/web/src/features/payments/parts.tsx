@@ -1,4 +1,4 @@
-/** What the steps of a purchase share. */
+/** Components and helpers shared by the purchase steps. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { day, lasting, money, size, time } from "../../lib/format.ts";
@@ -19,7 +19,7 @@ export function more({ storageBytes, days }: { storageBytes?: string | number; d
   return t(days ? "{size} for {time}" : "{size} more", { size: size(storageBytes), time: lasting(days) });
 }
 
-/** The address says whether the purchase is a gift, so that the choice survives a reload and the way back. */
+/** The gift option is stored in the URL so that it survives reloading and going back. */
 export function isBuyingGift(): boolean {
   return address.value.query.has("gift");
 }
@@ -37,7 +37,7 @@ export function isGiftToSend({ isGift, isGiftUsed, status }: PaymentRecord): boo
   return !!isGift && !isGiftUsed && status === "completed";
 }
 
-/** Name what a payment buys. */
+/** Describe what a payment buys. */
 export function bought(payment: PaymentRecord): string {
   return payment.isGift ? t("Gift: {storage}", { storage: more(payment) }) : more(payment);
 }
@@ -75,7 +75,7 @@ export function Step({ n }: { n: number }): JSX.Element {
   );
 }
 
-/** A heading that takes the focus, so that a screen reader says each new state. */
+/** A heading that takes focus, so that screen readers announce each new state. */
 export function Title({ children }: { children: string }): JSX.Element {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => heading.current?.focus({ preventScroll: true }), [children]);
@@ -130,7 +130,7 @@ export function BackToFiles(): JSX.Element {
   return <Link class="button wide" href="/">{t("Back to my files")}</Link>;
 }
 
-/** Say so if nothing is really sold. */
+/** Show a note if payments are in sandbox or demo mode. */
 export function ModeNote({ mode }: { mode?: string }): JSX.Element | null {
   if (mode !== "sandbox" && mode !== "demo") return null;
   return (
@@ -155,7 +155,7 @@ export function Facts({ payment }: OfPayment): JSX.Element {
       {completedAt && <div class="band" />}
       <dl class="facts">
         {payment.receiptNumber && <Fact name={t("Receipt number")}>{payment.receiptNumber}</Fact>}
-        {/* Translators: On a receipt, what was bought follows. */}
+        {/* Translators: A label on a receipt, followed by the item bought. */}
         <Fact name={t("For")}>{bought(payment)}</Fact>
         {validFrom && validUntil && (
           <Fact name={t("Period")}>

@@ -1,4 +1,4 @@
-/** One payment at /payment/ID, always as the gateway last reported it. */
+/** The page at /payment/ID, which always shows the latest status reported by the gateway. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isError, isOnline } from "../../lib/api.ts";
@@ -59,7 +59,7 @@ function Payment({ id }: { id: string }): JSX.Element {
       ({ payment, quotaBytes }) => ({ payment, quotaBytes, at: new Date(), error: undefined }),
       (error) => ({ error }),
     );
-    if (turn < calls.current.shown) return; // a later answer overtook this one
+    if (turn < calls.current.shown) return; // a newer response has already arrived
     calls.current.shown = turn;
     setSeen((last) => ({ ...last, ...news }));
   };
@@ -159,7 +159,7 @@ function Confirm({ payment }: OfPayment): JSX.Element {
       </p>
       <div class="dial">
         <div>
-          {/* Translators: A code such as *126# follows. */}
+          {/* Translators: Followed by a code such as *126#. */}
           <p class="small quiet">{t("No prompt on your phone? Dial")}</p>
           <strong>{ussdCode}</strong>
         </div>
@@ -181,7 +181,9 @@ function Confirm({ payment }: OfPayment): JSX.Element {
   );
 }
 
-/** Nothing here leads to paying. A payment that is unclear although Campay knows it waits for an operator. */
+/**
+ * Deliberately offers no way to pay. If Campay knows the payment but its status is unclear, an admin has to check it.
+ */
 function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
   return (
     <>

@@ -1,13 +1,13 @@
-/** Mobile numbers of Cameroon, as people type and read them. The gateway checks them again. */
+/** Parse and format Cameroonian mobile numbers. The gateway validates them again. */
 import type { GetStorageTiersResponse } from "../../lib/rpc_types.ts";
 
-/** Return the nine digits of a number in any usual notation, or "" if it is none. */
+/** Return the nine digits of a phone number in any common format, or "" if it's invalid. */
 export function localNumber(typed: string): string {
   const plain = typed.normalize("NFKC").replace(/[\s()./\p{Pd}\p{Cf}]/gu, "");
   return /^(?:tel:)?(?:\+|00)?(?:237)?(6\d{8})$/.exec(plain)?.[1] ?? "";
 }
 
-/** Return the operator of nine digits by the gateway's prefixes, such as "67" and "650-654", or "". */
+/** Return a nine-digit number's mobile network, or "", using the gateway's prefixes (such as "67" and "650-654"). */
 export function providerOf(local: string, offer: GetStorageTiersResponse): string {
   const fits = (range: string) => {
     const [first, last = first] = range.split("-");
@@ -17,7 +17,7 @@ export function providerOf(local: string, offer: GetStorageTiersResponse): strin
   return offer.mtnPrefixes?.some(fits) ? "mtn_momo" : offer.orangePrefixes?.some(fits) ? "orange_money" : "";
 }
 
-/** 670 00 00 01, also with hidden digits. */
+/** Format a number as 670 00 00 01, even if some digits are masked. */
 export function grouped(number: string): string {
   return number.slice(-9).replace(/(...)(..)(..)(..)/, "$1\u00a0$2\u00a0$3\u00a0$4");
 }

@@ -1,4 +1,4 @@
-/** The second step of a purchase by transfer: choose one of the operator's numbers. */
+/** The second step of a purchase by transfer: choosing one of the admin's payment numbers. */
 import type { JSX } from "preact";
 import { t } from "../../lib/language.ts";
 import { go } from "../../lib/router.ts";
@@ -10,9 +10,10 @@ import { isBuyingGift } from "./parts.tsx";
 import { refusalText } from "./texts.ts";
 
 /**
- * Offer a button for each place to pay. `reload` reads the offer again, because a refusal may mean that it has changed.
+ * Show a button for each payment number. `reload` fetches the offer again, because a rejected order may mean that the
+ * offer has changed.
  *
- * The order moves no money, and repeating it returns the same order. So a lost answer needs no care.
+ * Placing the order moves no money, and retrying returns the same order, so a lost response needs no special handling.
  */
 export function Places(
   { offer, choice, reload }: { offer: Offer; choice: Choice; reload: () => unknown },

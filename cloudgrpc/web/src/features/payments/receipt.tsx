@@ -1,4 +1,4 @@
-/** The receipt of a payment, for the screen and for paper. */
+/** A payment receipt, for both screen and print. */
 import type { JSX } from "preact";
 import { money } from "../../lib/format.ts";
 import { msg, t, translate } from "../../lib/language.ts";
@@ -9,7 +9,9 @@ import { PasskeyOffer } from "../passkeys/index.ts";
 import { GiftState } from "./gift.tsx";
 import { Facts, isGiftToSend, isVoucher, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
 
-/** `newQuota`: given as the last step of a purchase. `isLate`: the page had shown the payment as not paid. */
+/**
+ * `newQuota` is set when this is the last step of a purchase. `isLate` means the page had shown the payment as unpaid.
+ */
 export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {
   const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
   const thanks = isLate ? msg("Your payment went through after all.") : msg("Thank you. We've received your payment.");

@@ -1,4 +1,4 @@
-/** On the storage page: what the quota consists of, from where, and until when. */
+/** The quota breakdown on the storage page: where each part comes from and when it expires. */
 import type { JSX } from "preact";
 import { day, lasting, size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";

@@ -1,4 +1,4 @@
-/** Before paying: what is bought, how many of it, and when it begins and ends. */
+/** The order summary shown before paying: the item, the quantity, and the start and end dates. */
 import type { JSX } from "preact";
 import { day, money, size } from "../../lib/format.ts";
 import { msg, plural, t, translate } from "../../lib/language.ts";

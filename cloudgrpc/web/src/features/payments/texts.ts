@@ -1,4 +1,4 @@
-/** What the page says about offers, refusals and failed payments. */
+/** Text for plan descriptions, rejected purchases and failed payments. */
 import { ApiError } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { duration } from "../../lib/format.ts";
@@ -16,7 +16,9 @@ const REFUSALS: Record<string, Message> = {
   sold_out: msg("That much storage isn't available right now. Choose a smaller amount or try again later."),
 };
 const UNREACHED = msg("We couldn't reach the mobile money service. You weren't charged. Try again in a few minutes.");
-/** With null, the reason is shown as it is, and the page does not claim that nothing was charged. */
+/**
+ * The message for each failure code. For null, the raw reason is shown, and we don't claim that nothing was charged.
+ */
 const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] | null> = {
   no_money: [
     msg("You weren't charged. Top up your balance or pay with another number."),
@@ -32,7 +34,7 @@ const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] |
   refused: null,
   failed: null,
   closed: null,
-  // These are the refusals of a transfer, which transfer.tsx puts into words.
+  // Reasons for rejecting a transfer. Their messages are in transfer.tsx.
   not_in_statement: null,
   used_by_another: null,
   money_returned: null,
@@ -48,13 +50,13 @@ const DEFAULT_DESCRIPTIONS = [
   msg("A family's photos"),
 ];
 
-/** An offer's description is the operator's text. It is translated only while it is one of the defaults. */
+/** Return a tier's description. The admin can edit it, so it's only translated if it's still a default. */
 export function described({ plainDescription: description, title = "" }: StorageTier): string {
   const unchanged = DEFAULT_DESCRIPTIONS.find(({ english }) => english === description);
   return unchanged ? translate(unchanged) : description ?? title;
 }
 
-/** Say why no payment was started. */
+/** Explain why the payment couldn't be started. */
 export function refusalText(error: unknown): string {
   return `${whyRefused(error)} ${t("You weren't charged.")}`;
 }
@@ -68,7 +70,7 @@ function whyRefused(error: unknown): string {
   return REFUSALS[code] ? translate(REFUSALS[code]) : errorText(error);
 }
 
-/** Return a title and a text. */
+/** Return the title and message for a failed or cancelled payment. */
 export function failureText({ status, reason = "", failure }: PaymentRecord, phone: string): [string, string] {
   if (status === "cancelled") return [t("Purchase cancelled"), t("Don't confirm the payment on your phone.")];
   const [text, title = msg("Payment not completed")] = FAILURES[failure?.code as keyof PaymentFailures] ?? [];

@@ -1,4 +1,4 @@
-/** A transfer to the operator's number, until it is confirmed: send the money, report its ID, and wait. */
+/** The steps of an unconfirmed transfer to the admin's number: send the money, submit the transaction ID, and wait. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, isError } from "../../lib/api.ts";
@@ -16,12 +16,12 @@ import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
 import { BackToFiles, bought, DoNotPay, Facts, type OfPayment, pathToBuy, Title, WaitLine } from "./parts.tsx";
 
-/** These are the gateway's limits for the text of a claim, and for its payer. */
+/** The gateway's length limits for a claim's text and payer. */
 const TEXT_LETTERS = 1000;
 const PAYER_LETTERS = 60;
 
 interface Props extends OfPayment {
-  /** Read the payment again. */
+  /** Reload the payment. */
   look: () => Promise<void>;
 }
 
@@ -32,7 +32,7 @@ export function Transfer({ payment, look }: Props): JSX.Element {
 }
 
 function Send({ payment, look }: Props): JSX.Element {
-  // The number comes from today's places, so that nobody sends money to one that the operator has given up.
+  // Use the current list of payment numbers, so that no one sends money to a number the admin no longer uses.
   const offer = useLoaded(() => call("PaymentService/GetStorageTiers", {}));
   return (
     <>
@@ -104,7 +104,7 @@ function Waiting({ payment, look }: Props): JSX.Element {
   );
 }
 
-/** A refused or cancelled transfer can be claimed again, unless the operator sends its money back. */
+/** Show a rejected or cancelled transfer. It can be claimed again unless the admin is refunding it. */
 function Ended({ payment, look }: Props): JSX.Element {
   const isRefused = payment.status === "failed";
   return (

@@ -1,4 +1,4 @@
-/** Show what a voucher will do, and then redeem it. Repeating it is safe, so a lost answer needs no care. */
+/** Preview a voucher, then redeem it. Retrying is safe, so a lost response needs no special handling. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { day, lasting, size } from "../../lib/format.ts";
@@ -49,7 +49,7 @@ export function Voucher(): JSX.Element {
   );
 }
 
-/** What a voucher is worth, and what the account will have once it is redeemed. */
+/** Show what a voucher is worth, and what the account will have after redeeming it. */
 export function VoucherEffect({ preview }: { preview: PreviewVoucherResponse }): JSX.Element {
   const { tierName, storageBytes, days, periods, formerUntil } = preview;
   return (

@@ -1,4 +1,4 @@
-/** The results of a search: albums, months and photos, above the files that have the words in their names. */
+/** Search results for albums, months and photos, shown above the files whose names match. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, isError } from "../../lib/api.ts";
@@ -19,15 +19,15 @@ import { meaningsOf } from "./search_terms.ts";
 import { searchTitle, vocabulary } from "./search_words.ts";
 import { sharedFolders, sourceName } from "./sources.tsx";
 
-/** The first photos that one meaning of a search finds in one place. */
+/** The first few photos that one interpretation of a search finds in one source. */
 interface Group {
   filter: PhotoFilter;
-  /** This names a shared folder, and is "" for the person's own photos. */
+  /** The name of a shared folder, or "" for the user's own photos. */
   source: string;
   photos: Entry[];
 }
 
-// Thumbnails cost data, so a group shows only this many.
+// The number of thumbnails per group, kept low to save data.
 const TILES = 6;
 
 export function ResultsPage(): JSX.Element {
@@ -38,7 +38,7 @@ export function ResultsPage(): JSX.Element {
   );
 }
 
-/** If one month is all that the search finds, it opens at once. */
+/** Show the matching albums, months and photos. If the only result is one month, open it immediately. */
 function FoundPhotos({ words }: { words: string }): JSX.Element | null {
   const dated = useLoaded(() => findMonths(words), words);
   const own = useLoaded(() => findOwn(words), words);
@@ -109,7 +109,10 @@ function Tiles({ filter, source, photos }: Group): JSX.Element {
   );
 }
 
-/** Whole months of the person's own photos are places in their timeline, so they are listed instead of tiles. */
+/**
+ * Check whether a filter matches whole months. For the user's own photos, these are shown as links into the timeline
+ * instead of as tiles.
+ */
 function meansWholeMonths({ onlyFavourites, search = {} }: PhotoFilter): boolean {
   return !!(search.year || search.month) && !search.day && !search.words && !search.kind && !onlyFavourites;
 }
@@ -141,7 +144,7 @@ async function findShared(words: string): Promise<Group[]> {
     try {
       groups.push(...await groupsOf(filters, sourceName(share)));
     } catch (error) {
-      // The share may have ended meanwhile.
+      // The folder may no longer be shared.
       if (!isError(error, "not_found")) throw error;
     }
   }

@@ -1,4 +1,4 @@
-/** The handle at the edge of the timeline, which jumps to any month. */
+/** The drag handle at the edge of the timeline, for jumping to any month. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { t } from "../../lib/language.ts";
@@ -7,7 +7,7 @@ import { monthName } from "./dates.ts";
 import { fromTrack, type Layout, onTrack, placeAt, trackOf } from "./layout.ts";
 import type { Scrolling } from "./scrolling.ts";
 
-const YEAR_GAP = .05; // of the track, so that the years do not overlap
+const YEAR_GAP = .05; // fraction of the track, so year labels don't overlap
 const STEPS: Record<string, number> = {
   ArrowDown: 1,
   ArrowUp: -1,
@@ -25,7 +25,7 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
   const { month } = placeAt(layout, held === undefined ? y : fromTrack(layout, held, screen));
   const at = sections.findIndex(({ key }) => key === month);
   const position = held ?? onTrack(layout, y);
-  // The track begins below whatever stands above the photos, and stays put under a finger.
+  // The track starts below any content above the photos, and doesn't move during a drag.
   const above = useRef(0);
   if (held === undefined) above.current = Math.max(0, innerHeight - screen - y);
 
@@ -81,7 +81,7 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
   );
 }
 
-/** Return the years that fit beside the track, each with the position where it begins. */
+/** Return the year labels that fit beside the track, each with its starting position. */
 function yearsOf(layout: Layout): [string, number][] {
   const [track, years] = [trackOf(layout), [] as [string, number][]];
   for (const [at, { key }] of layout.sections.entries()) {

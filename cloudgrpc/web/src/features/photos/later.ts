@@ -1,3 +1,3 @@
-/** All pictures and videos by date: what loads on demand. */
+/** The lazily loaded parts of Photos, which shows all pictures and videos by date. */
 export { ResultsPage } from "./found.tsx";
 export { PhotosPage } from "./photos.tsx";

@@ -1,4 +1,4 @@
-/** The page of pictures and videos by date: one's own, those of a shared folder, or those that a search finds. */
+/** The Photos page: pictures and videos by date, from the user's own drive, a shared folder or a search. */
 import type { JSX } from "preact";
 import { isError } from "../../lib/api.ts";
 import { when } from "../../lib/format.ts";

@@ -1,4 +1,4 @@
-/** Follow the scrolling of the timeline, and keep its place through reloads, new photos and another width. */
+/** Track the timeline's scroll position, and preserve it across reloads, new photos and resizing. */
 import type { RefObject } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { address, go } from "../../lib/router.ts";
@@ -7,17 +7,17 @@ import { heightOf, type Layout, layoutOf, type Place, placeAt } from "./layout.t
 
 export interface Scrolling {
   layout: Layout;
-  /** The height in the layout at which headings stick. */
+  /** The vertical offset in the layout at which headings stick. */
   y: number;
-  /** How much of the screen lies below that. */
+  /** The height of the screen below `y`. */
   screen: number;
   jump: (y: number) => void;
 }
 
 const HEADING_REM = 3;
-const REST_MS = 300; // browsers refuse an address that changes at every frame
+const REST_MS = 300; // browsers reject URL updates on every frame
 
-/** Where the timeline was when a photo was opened. undefined is the top of the page. */
+/** The scroll position at the time a photo was opened, or undefined for the top of the page. */
 let left: Place | undefined;
 
 export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[], path: string): Scrolling {
@@ -40,7 +40,7 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
     measure();
     const observer = new ResizeObserver(measure);
     observer.observe(body.current!);
-    // The parent's height changes when a row above the timeline comes or goes, which moves the timeline.
+    // When a row above the timeline appears or disappears, the timeline moves and its parent's height changes.
     observer.observe(body.current!.parentElement!);
     addEventListener("resize", measure);
     return () => {

@@ -1,12 +1,15 @@
 /**
- * Find the date and the kind in the words of a search, such as "videos of Ada 14 June".
+ * Parse the date and media kind from a search query, such as "videos of Ada 14 June".
  *
- * The browser knows the months of every language, and the other words come from the translations.
+ * Month names come from the browser, which knows them in every language. The other keywords come from the translations.
  */
 import { fold } from "../../lib/collation.ts";
 import type { PhotoFilter } from "../files/index.ts";
 
-/** `languages` has tags such as "fr", the person's own first. Each other field is a text with words of one meaning. */
+/**
+ * The search keywords. `languages` contains tags such as "fr", with the user's language first. Each other field is a
+ * string of synonyms.
+ */
 export interface Vocabulary {
   languages: string[];
   picture: string;
@@ -22,10 +25,10 @@ const MAX_DAY = 31;
 const MIN_MONTH_LETTERS = 3;
 const YEAR = /^(19|20)\d\d$/;
 const SMALL_NUMBER = /^\d\d?$/;
-// This matches "14th" and "1er".
+// Matches ordinals such as "14th" and "1er".
 const ORDINAL = /\b(\d\d?)[a-z]{1,3}\b/g;
 
-/** Return what a search may mean, the likeliest first. "June" is a month, but may also be a person. */
+/** Return the possible interpretations of a query, most likely first. "June" could be a month or a person. */
 export function meaningsOf(typed: string, vocabulary: Vocabulary): PhotoFilter[] {
   const words = wordsIn(fold(typed).replace(ORDINAL, "$1"));
   const take = (known: string) => takeAll(words, (word) => wordsIn(known).includes(word)).length > 0;
@@ -42,7 +45,7 @@ export function meaningsOf(typed: string, vocabulary: Vocabulary): PhotoFilter[]
   return [{ onlyFavourites, search: { words: words.join(" "), kind, ...date } }, literal];
 }
 
-/** Remove the parts of a date from the words, and return them. A missing part is 0. */
+/** Remove the date parts from `words` and return them. Missing parts are 0. */
 function takeDate(words: string[], languages: string[]): { year: number; month: number; day: number } {
   const yearAt = words.findIndex((word) => YEAR.test(word));
   const isYearFirst = yearAt >= 0 && yearAt < words.findIndex((word) => SMALL_NUMBER.test(word));
@@ -52,7 +55,8 @@ function takeDate(words: string[], languages: string[]): { year: number; month: 
   const nameAt = words.findIndex((word) => monthNamed(word, calendars));
   const named = nameAt < 0 ? 0 : monthNamed(words.splice(nameAt, 1)[0], calendars);
 
-  // The list begins with the month. A date in digits has the day first, unless it begins with the year or cannot be so.
+  // Put the month first in `numbers`. A numeric date is read as day first, unless it starts with the year or isn't
+  // valid that way.
   const numbers = words.filter((word) => SMALL_NUMBER.test(word)).map(Number);
   if (named) numbers.unshift(named);
   else if (!isYearFirst && numbers[1] <= MONTHS) numbers.reverse();
@@ -63,7 +67,11 @@ function takeDate(words: string[], languages: string[]): { year: number; month: 
   return { year, month, day };
 }
 
-/** Return the month from 1 to 12 whose name begins with a word, in the first language that has exactly one, or 0. */
+/**
+ * Return the month (1 to 12) whose name starts with `word`, or 0 if there is none.
+ *
+ * Uses the first language in which exactly one month matches.
+ */
 function monthNamed(word: string, calendars: string[][][]): number {
   for (const months of calendars) {
     const named = months.filter((names) => names.includes(word));
@@ -74,7 +82,7 @@ function monthNamed(word: string, calendars: string[][][]): number {
   return 0;
 }
 
-/** Return each month's name alone and within a date, which differ in languages such as Polish. */
+/** Return each month's name, both standalone and as used in a date. These differ in languages such as Polish. */
 function monthNames(language: string): string[][] {
   const formats = [dateFormat(language, { month: "long" }), dateFormat(language, { dateStyle: "long" })];
   return Array.from({ length: MONTHS }, (_, month) => {
@@ -83,7 +91,7 @@ function monthNames(language: string): string[][] {
   });
 }
 
-/** Return what stands between the parts of a date, such as the "de" of Portuguese. */
+/** Return the words that appear between the parts of a date, such as "de" in Portuguese. */
 function wordsWithinDates(languages: string[]): string {
   const parts = languages.flatMap((language) => dateFormat(language, { dateStyle: "long" }).formatToParts(0));
   return parts.filter(({ type }) => type === "literal").map(({ value }) => value).join(" ");
@@ -97,7 +105,7 @@ function wordsIn(text: string): string[] {
   return fold(text).match(/[\p{L}\p{M}]+|\p{N}+|\p{So}/gu) ?? [];
 }
 
-/** Remove the wanted words from a list, and return them. */
+/** Remove the matching words from a list and return them. */
 function takeAll(words: string[], isWanted: (word: string) => boolean): string[] {
   const taken = words.filter(isWanted);
   for (const word of taken) words.splice(words.indexOf(word), 1);

@@ -1,4 +1,4 @@
-/** The words of a search for photos in the person's language: those that it understands, and those that describe it. */
+/** Localised text for photo search: the keywords it recognises, and the title that describes a search. */
 import { written } from "../../lib/format.ts";
 import { inContext, language, LANGUAGES, type Message, msg, t, translate } from "../../lib/language.ts";
 import type { PhotoFilter } from "../files/index.ts";
@@ -23,7 +23,7 @@ export function vocabulary(): Vocabulary {
   };
 }
 
-/** Return how a search was understood, such as "Videos · Ada · 14 June". */
+/** Describe how a search was interpreted, such as "Videos · Ada · 14 June". */
 export function searchTitle({ onlyFavourites, search = {} }: PhotoFilter): string {
   const { words, kind = "", year, month, day } = search;
   const moment = new Date(Date.UTC(year || LEAP_YEAR, (month || 1) - 1, day || 1));

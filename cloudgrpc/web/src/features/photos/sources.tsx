@@ -1,4 +1,4 @@
-/** The row above the timeline that switches between one's own photos and the folders that others share. */
+/** The row above the timeline that switches between the user's own photos and folders shared with them. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -12,15 +12,15 @@ import { NO_MAIL_ENDING } from "../../lib/session.ts";
 import { ask, toast } from "../../ui/dialogs.tsx";
 import { reads, timelineAddress } from "../files/index.ts";
 
-// Anybody can offer a share, so only this many that wait for an answer are shown.
+// The maximum number of pending shares to show. It's limited because anyone can offer a share.
 const MAX_WAITING = 2;
-// The timeline waits this long for the first answer, because a row that came later would push its photos down.
+// How long the timeline waits for the first response. If the row appeared later, it would push the photos down.
 const PATIENCE_MS = 1500;
 
-/** This outlives the page, so that the row is there at once when the person returns from a photo. */
+/** Kept outside the component, so the row appears immediately when the user comes back from a photo. */
 const sources = signal<SharedFileEntry[] | undefined>(undefined);
 
-/** Return the folders that the person has accepted. The largest come first, because photos make a folder large. */
+/** Return the shared folders the user has accepted, largest first, since folders of photos tend to be large. */
 export async function sharedFolders(): Promise<SharedFileEntry[]> {
   const folders = [];
   const shares = pages((pageToken) =>
@@ -34,7 +34,7 @@ export function sourceName({ sharedByEmail = "", filename }: SharedFileEntry): s
   return withoutMarks(`${filename} · ${sharedByEmail.replace(NO_MAIL_ENDING, "")}`);
 }
 
-/** Return the folders for the row, or undefined while the first answer is worth waiting for. */
+/** Return the folders for the row, or undefined until the first response arrives or the wait times out. */
 export function useSources(): SharedFileEntry[] | undefined {
   useEffect(() => void readSources().catch(() => sources.value ??= []), [reads.value]);
   useEffect(() => void setTimeout(() => sources.value ??= [], PATIENCE_MS), []);
@@ -51,7 +51,7 @@ async function readSources(): Promise<void> {
 
 interface Props {
   shares: SharedFileEntry[];
-  /** The folder that is shown, or "" for the person's own photos. */
+  /** The folder being shown, or "" for the user's own photos. */
   folderId: string;
   /** The album for which photos are being chosen, or "". */
   albumId: string;
@@ -81,7 +81,7 @@ export function Sources({ shares, folderId, albumId }: Props): JSX.Element | nul
   );
 }
 
-/** Ask for the same consent as the page of shares does, and return whether the person gave it. */
+/** Ask for the same consent as on the shares page, and return whether the user accepted. */
 async function accept(ownerEmail: string): Promise<boolean> {
   const isAccepted = await ask({
     title: t("Accept shares from {who}?", { who: ownerEmail.replace(NO_MAIL_ENDING, "") }),

@@ -1,4 +1,4 @@
-/** Square tiles under the headings of their months. Only what is in view is drawn and read. */
+/** The photo timeline: square tiles under month headings. Only the part in view is rendered and fetched. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { t } from "../../lib/language.ts";
@@ -23,8 +23,8 @@ import { Handle } from "./handle.tsx";
 import { GAP, type Layout, placeAt, type Section, tilesBetween } from "./layout.ts";
 import { type Scrolling, useScrolling } from "./scrolling.ts";
 
-const MARGIN_PX = 100; // thumbnails cost data, so few are loaded ahead
-const LINGER_MS = 80; // months that only fly by are not read
+const MARGIN_PX = 100; // preload few thumbnails, to save data
+const LINGER_MS = 80; // don't fetch months that are only scrolled past
 
 export function Timeline({ months, path }: { months: Month[]; path: string }): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
@@ -61,7 +61,7 @@ export function Timeline({ months, path }: { months: Month[]; path: string }): J
   );
 }
 
-/** Read the photos from one screen above to one below. */
+/** Fetch the photos from one screen above the viewport to one screen below it. */
 function useReading({ layout, y, screen }: Scrolling, months: Month[]): void {
   const { month, skip } = placeAt(layout, y);
   const perScreen = Math.ceil(screen / layout.step) * layout.columns;
@@ -73,7 +73,7 @@ function useReading({ layout, y, screen }: Scrolling, months: Month[]): void {
   }, [month, first, perScreen, months]);
 }
 
-/** Show the photo that the keyboard has moved to, or that the viewer showed last. */
+/** Scroll to the photo that was selected with the keyboard or last shown in the viewer. */
 function useCurrentInView(
   { layout, y, screen, jump }: Scrolling,
   months: Month[],
@@ -88,7 +88,7 @@ function useCurrentInView(
     if (at < 0 || !screen || !isFocusing.current) return;
     const row = Math.floor(months[at].entries.findIndex((entry) => entry.id === id) / layout.columns);
     const top = layout.sections[at].top + row * layout.step;
-    // Until it is drawn, it cannot take the focus.
+    // The tile can't be focused until it's rendered.
     if (!body?.querySelector(`[data-id="${id}"]`) && (top < y || top > y + screen / 2)) jump(top - screen / 3);
   }, [id, screen > 0]);
   useLayoutEffect(() => {

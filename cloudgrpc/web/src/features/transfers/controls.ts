@@ -1,4 +1,4 @@
-/** What a person can do with uploads on the list: pause, continue, try again, remove. */
+/** User actions on the upload list: pause, resume, retry and remove. */
 import { isError } from "../../lib/api.ts";
 import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
@@ -14,7 +14,7 @@ import { transmitter } from "./sending/transmit.ts";
 import { cancelTus } from "./sending/tus.ts";
 import { newUpload, type Upload } from "./upload.ts";
 
-const UNDO_MS = 9000; // a little longer than the toast with "Undo" stays
+const UNDO_MS = 9000; // slightly longer than the "Undo" toast is shown
 
 export function pause(uploads: readonly Upload[]): void {
   for (const upload of uploads) {
@@ -30,7 +30,7 @@ export function resume(uploads: readonly Upload[]): void {
   next();
 }
 
-/** Try a failed upload again, with the file as it is now. */
+/** Retry a failed upload, using the file's current content. */
 export async function retry(upload: Upload): Promise<void> {
   const { batch, path, renew } = upload;
   let again = upload;
@@ -53,11 +53,11 @@ export async function retry(upload: Upload): Promise<void> {
     });
   }
   Object.assign(again, { state: "preparing", tries: 0, retryAt: 0 });
-  await forget([keyOf(again)]); // or its name would not be looked at again
+  await forget([keyOf(again)]); // otherwise the name wouldn't be checked again
   await begin(batch, [again]);
 }
 
-/** Take uploads off the list. This can be undone for some seconds. */
+/** Remove uploads from the list. The user can undo this for a few seconds. */
 export function remove(uploads: readonly Upload[]): void {
   for (const upload of uploads) {
     halt(upload);
@@ -83,12 +83,12 @@ export function remove(uploads: readonly Upload[]): void {
   next();
 }
 
-/** Take finished uploads off the list. */
+/** Remove finished uploads from the list. */
 export function clear(): void {
   unlist(listed().filter(({ state }) => state === "done"));
 }
 
-/** Forget what was begun, also on the server. */
+/** Discard partial uploads, both in the browser and on the server. */
 function discard(uploads: readonly Upload[]): void {
   forget(uploads.map(keyOf));
   const transmit = transmitter(new AbortController().signal);

@@ -1,4 +1,4 @@
-/** On a link's page: send the form's files one by one, with progress, and again after a lost line. */
+/** The upload form on a link's page. Sends files one at a time, shows progress, and retries if the connection drops. */
 import { ApiError } from "../../lib/api.ts";
 import { askBeforeLeaving } from "../../lib/leaving.ts";
 import { supplyFunctions } from "../../lib/old_browsers.ts";
@@ -13,14 +13,14 @@ const [sender, chooser] = form.querySelectorAll("input");
 const words = form.dataset as Record<string, string>;
 const RETRIES_S = [1, 3, 10, 20, 30, 60];
 const transmit = transmitter(new AbortController().signal);
-/** The addresses of the large files that have begun, and are not stored yet. */
+/** The upload URLs of large files that have started but aren't stored yet. */
 const unfinished = new Map<File, string>();
 let leftBytes = Number(words.left);
 
 supplyFunctions();
 askBeforeLeaving(() => button.disabled);
 
-// An unfinished upload would count against the link's limit until it expires.
+// Cancel unfinished uploads, which would otherwise count against the link's limit until they expire.
 addEventListener("pagehide", () => {
   for (const url of unfinished.values()) {
     fetch(url, { method: "DELETE", headers: TUS, keepalive: true }).catch(() => {});
@@ -39,12 +39,12 @@ form.addEventListener("submit", async (event) => {
     if (failure) failed.items.add(file);
     else leftBytes -= file.size;
   }
-  chooser.files = failed.files; // so that the next try sends nothing twice
+  chooser.files = failed.files; // so that a retry doesn't send any file twice
   button.disabled = chooser.disabled = false;
   if (!failed.files.length) location.replace(`?sent=${files.length}`);
 });
 
-/** Add a file to the list, and return the element for its state. */
+/** Add a file to the list, and return the element that shows its status. */
 function addRow(file: File): HTMLElement {
   const [row, text, name, state] = ["li", "div", "b", "small"].map((tag) => document.createElement(tag));
   name.textContent = file.name;
@@ -54,7 +54,7 @@ function addRow(file: File): HTMLElement {
   return state;
 }
 
-/** Return why the file was not stored, or "". */
+/** Upload a file, with retries. Returns an error message, or "" on success. */
 async function send(file: File, state: HTMLElement): Promise<string> {
   const requestId = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const bar = document.createElement("progress");
@@ -102,7 +102,7 @@ async function sendInPieces(file: File, moved: Progress["moved"]): Promise<void>
   unfinished.delete(file);
 }
 
-/** Only the gateway's own answers have a sentence in the visitor's language. */
+/** Return the message for an error. Only the gateway's own responses have one in the visitor's language. */
 function reasonOf(error: unknown): string {
   const isWorded = error instanceof ApiError && !error.isOffline && !error.code.startsWith("http_");
   return isWorded ? error.message : words.failed;

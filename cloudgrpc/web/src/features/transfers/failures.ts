@@ -1,9 +1,9 @@
-/** What can be wrong with an upload, in words. */
+/** Upload errors and their messages. */
 import { ApiError } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 
-/** The file on this device changed, was moved or deleted since it was given. */
+/** The local file was changed, moved or deleted after it was added. */
 export class FileChanged extends Error {}
 
 export function failureText(error: unknown): string {
@@ -18,7 +18,7 @@ export function failureText(error: unknown): string {
   return errorText(error);
 }
 
-/** Browsers refuse to read a file that is no longer as it was when it was given. */
+/** Check that a file can still be read. Browsers won't read a file that has changed since it was chosen. */
 export async function isReadable(file: File): Promise<boolean> {
   try {
     await file.slice(0, 1).arrayBuffer();

@@ -1,4 +1,6 @@
-/** The folders that a batch of uploads goes to: which exist, what is in them, and how the others are made. */
+/**
+ * The destination folders for a batch of uploads. Looks up existing folders and their contents, and creates the rest.
+ */
 import { ApiError } from "../../lib/api.ts";
 import { beforeNumber, compared, numbered } from "../../lib/free_names.ts";
 import type { Drive, Existing } from "../files/index.ts";
@@ -10,8 +12,9 @@ export class Folders {
   constructor(readonly rootId: string, private readonly drive: Drive) {}
 
   /**
-   * Return what exists at the places of the files, by path. Folders that exist are used, so they do not count.
-   * `emptyFolders`: paths of folders without files.
+   * Return the existing entries that conflict with the given files, keyed by path.
+   *
+   * Existing folders are reused, so they don't count as conflicts. `emptyFolders` lists the paths of empty folders.
    */
   async survey(files: Iterable<string>, emptyFolders: Iterable<string> = []): Promise<Map<string, Existing>> {
     const names = namesByFolder([...files, ...emptyFolders]);
@@ -35,7 +38,7 @@ export class Folders {
     return taken;
   }
 
-  /** Return names that nothing in a folder has yet, for files whose own names are taken. */
+  /** Return unused names in a folder for files whose own names are taken. */
   async freeNames(folder: string, names: string[]): Promise<string[]> {
     const begins = names.map(beforeNumber);
     const found = await this.drive.find(await this.idOf(folder), begins);
@@ -43,7 +46,7 @@ export class Folders {
     return names.map((name) => takeName(name, taken));
   }
 
-  /** Return the ID of a folder below the root. It is made if it does not exist. */
+  /** Return the ID of a folder under the root, creating the folder if it doesn't exist. */
   idOf(path: string): Promise<string> {
     if (!path) return Promise.resolve(this.rootId);
     const known = this.ids.get(path);
@@ -54,7 +57,7 @@ export class Folders {
     return made;
   }
 
-  /** Look for a folder and those above it again: somebody may have deleted them. */
+  /** Drop the cached IDs of a folder and its ancestors, since someone may have deleted them. */
   forget(path: string): void {
     for (let each = path; each; each = folderOf(each)) this.ids.delete(each);
   }
@@ -68,12 +71,12 @@ export class Folders {
         if (!(error instanceof ApiError) || error.code !== "name_taken") throw error;
       }
       const existing = (await this.drive.find(parentId, [free])).get(compared(free));
-      if (existing?.isFolder) return existing.id; // otherwise a file has this name
+      if (existing?.isFolder) return existing.id; // otherwise the name is taken by a file
     }
   }
 }
 
-/** Return the names in each folder, for all paths and the folders that they are in. */
+/** Map each folder to the names in it, covering all the given paths and their ancestors. */
 function namesByFolder(paths: Iterable<string>): Map<string, Set<string>> {
   const names = new Map<string, Set<string>>();
   for (const path of paths) {

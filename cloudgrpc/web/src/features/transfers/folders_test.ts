@@ -3,7 +3,7 @@ import { assertEquals } from "../../lib/testing.ts";
 import type { Drive, Existing } from "../files/index.ts";
 import { Folders } from "./folders.ts";
 
-/** A server with folders and files: paths with a slash at the end are folders. */
+/** Create a fake drive containing the given paths. Paths that end in a slash are folders. */
 function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<string> } {
   const known = new Set(paths);
   const calls: string[] = [];

@@ -1,4 +1,4 @@
-/** Uploads: what the rest of the page uses. */
+/** The public interface of the uploads feature. */
 export { openAddMenu } from "./choosing/add.tsx";
 export { chooseFiles, chosen, itemOf, screenUploads } from "./choosing/choosing.ts";
 export { MAX_ASKED } from "./contents/deduplication.ts";

@@ -1,15 +1,15 @@
-/** The list of uploads. Its items are plain objects, so that ten thousand of them are no burden: `touch` shows changes. */
+/** The upload list. Items are plain objects, so that even ten thousand are cheap. Call `touch` to show changes. */
 import { signal } from "@preact/signals";
 import { Speed } from "./sending/speed.ts";
 import type { Upload } from "./upload.ts";
 
 const SHOW_MS = 150;
 
-/** Changes a few times a second while anything about the uploads does. */
+/** A counter that goes up a few times a second while uploads are changing. */
 export const changed = signal(0);
-/** What a screen reader says: starts, ends and errors. */
+/** The screen reader announcement for uploads starting, finishing or failing. */
 export const said = signal("");
-/** Bytes that leave, and the same with `FILE_COST` for each file. */
+/** `speed` measures bytes sent. `pace` does the same, but adds `FILE_COST` for each file. */
 export const speed = new Speed();
 export const pace = new Speed();
 

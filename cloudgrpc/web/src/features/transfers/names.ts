@@ -1,4 +1,4 @@
-/** Names and paths of what is uploaded. */
+/** Helpers for the names and paths of uploads. */
 import { compared, numbered } from "../../lib/free_names.ts";
 
 export function folderOf(path: string): string {
@@ -13,7 +13,7 @@ export function joined(folder: string, name: string): string {
   return folder ? `${folder}/${name}` : name;
 }
 
-/** Return the name, with a number if it is taken, and take it. `taken`: names as they are compared. */
+/** Reserve and return a name, adding a number if it's taken. `taken` contains normalised names. */
 export function takeName(name: string, taken: Set<string>): string {
   let free = name;
   for (let number = 2; taken.has(compared(free)); number++) free = numbered(name, number);
@@ -21,7 +21,7 @@ export function takeName(name: string, taken: Set<string>): string {
   return free;
 }
 
-/** Pictures from the clipboard and from some cameras are all called "image.png". Name them after their moment. */
+/** Replace a generic name with a timestamp. The clipboard and some cameras call every picture "image.png". */
 export function momentName(name: string, at: Date): string {
   if (!/^image\.\w+$/i.test(name)) return name;
   const two = (value: number) => String(value).padStart(2, "0");

@@ -1,4 +1,4 @@
-/** Before files are sent: find out what was begun earlier, which names exist, and what should happen to those. */
+/** Prepare files for upload: find uploads to resume, detect name conflicts, and decide how to resolve them. */
 import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
 import { account } from "../../lib/session.ts";
@@ -13,16 +13,19 @@ import { rememberedOf } from "./sending/sending.ts";
 import { type Batch, isOwn, type Upload } from "./upload.ts";
 
 /**
- * Make the uploads of a batch ready, and return those that are not to be sent. Raises: ApiError.
+ * Prepare a batch's uploads, and return the ones that shouldn't be sent.
  *
- * `emptyFolders`: paths of folders without files.
+ * `emptyFolders` lists the paths of empty folders.
+ *
+ * Raises: ApiError.
  */
 export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
   const known = await recallFor(batch);
   const fresh = uploads.filter((upload) => !continues(upload, known.get(upload.fingerprint)));
   const taken = await persistently(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders));
   const open = fresh.filter((upload) => {
-    // Done before a reload, or by another tab. Who gives a file twice in one tab wants to be asked.
+    // Skip files that finished before a reload or in another tab. If the user adds a file twice in the same tab, they
+    // expect to be asked.
     const { stored, tab } = known.get(upload.fingerprint) ?? {};
     const existing = taken.get(upload.path);
     const isDone = stored && tab !== TAB && stored.fileId === existing?.id && stored.version === existing.version;
@@ -45,13 +48,13 @@ export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: str
   return left;
 }
 
-/** What this browser remembers of uploads to the same folder, by fingerprint. */
+/** Return this browser's saved uploads for the batch's folder, keyed by fingerprint. */
 async function recallFor({ target }: Batch): Promise<Map<string, Remembered>> {
   const all = await recall(account.value?.userId ?? "");
   return new Map(all.filter((each) => each.folderId === target.folderId).map((each) => [each.fingerprint, each]));
 }
 
-/** Continue what was begun before a reload, or in another tab, if it was. */
+/** Restore an unfinished upload from before a reload or from another tab. Returns whether there was one. */
 function continues(upload: Upload, earlier: Remembered | undefined): boolean {
   if (!earlier || earlier.stored) return false;
   const { name, requestId, expectedVersion, url } = earlier;
@@ -59,7 +62,7 @@ function continues(upload: Upload, earlier: Remembered | undefined): boolean {
   return true;
 }
 
-/** Do with taken names what was chosen. Returns the uploads that are skipped. */
+/** Apply the user's choices for name conflicts, and return the skipped uploads. */
 async function decide(
   batch: Batch,
   clashing: Upload[],
@@ -75,13 +78,13 @@ async function decide(
     uploads.forEach((upload, at) => Object.assign(upload, { name: free[at], requestId: randomId() }));
   }
   for (const upload of clashing) {
-    // The person agreed to replace this version, not one that somebody stores meanwhile.
+    // The user agreed to replace this version, not one that's uploaded in the meantime.
     if (choiceOf(upload) === "version") upload.expectedVersion = taken.get(upload.path)?.version;
   }
   return clashing.filter((upload) => choiceOf(upload) === "skip");
 }
 
-/** Number files that were given with the same name, as some phones do with photos. */
+/** Add numbers to files that have the same name, as photos from some phones do. */
 function tellApart(uploads: Upload[]): void {
   for (const [, alike] of byFolder(uploads)) {
     const names = new Set<string>();
@@ -102,7 +105,7 @@ function byFolder(uploads: Upload[]): Map<string, Upload[]> {
 
 let lastAnswer: Promise<unknown> = Promise.resolve();
 
-/** Ask one question after another. */
+/** Ask how to resolve name conflicts, after any earlier prompt has been answered. */
 async function askInTurn(
   batch: Batch,
   clashing: Upload[],

@@ -1,4 +1,4 @@
-/** Send files one after another, whatever page is shown. */
+/** The upload queue, which keeps sending files whichever page is shown. */
 import { ApiError, isError, isOnline } from "../../lib/api.ts";
 import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
@@ -33,11 +33,11 @@ import {
 export type { Target, UploadItem };
 
 const REFRESH_MS = 300;
-const MS_PER_ENTRY = 10; // reading a long list again and again would take the line from the uploads
+const MS_PER_ENTRY = 10; // reloading a long listing often would take bandwidth from the uploads
 const OTHER_TABS_MS = 10_000;
 const RENAMINGS = 10;
 
-/** Upload files into a folder. `emptyFolders`: paths of folders without files. */
+/** Upload files to a folder. `emptyFolders` lists the paths of empty folders. */
 export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
   if (listed().every(({ state }) => state === "done")) unlist(listed());
   const batch: Batch = { target, folders: new Folders(target.folderId, drive) };
@@ -47,7 +47,7 @@ export function addFiles(items: UploadItem[], target: Target, emptyFolders: stri
   begin(batch, uploads, emptyFolders);
 }
 
-/** Upload files below the person's top folder, by rules instead of questions. */
+/** Upload files under the user's root folder, following `rules` instead of prompting the user. */
 export function addRuled(items: (UploadItem & Partial<Upload>)[], rules: Rules): Batch {
   if (listed().every(({ state }) => state === "done")) unlist(listed());
   const batch: Batch = { target: { folderId: "", path: "/" }, folders: new Folders("", drive), rules };
@@ -57,7 +57,7 @@ export function addRuled(items: (UploadItem & Partial<Upload>)[], rules: Rules):
   return batch;
 }
 
-/** Look at the places of uploads that are "preparing", then send them. */
+/** Check the destinations of uploads in the "preparing" state, then start sending them. */
 export async function begin(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<void> {
   try {
     if (batch.rules) { for (const upload of uploads) upload.state = "waiting"; }
@@ -70,7 +70,7 @@ export async function begin(batch: Batch, uploads: Upload[], emptyFolders: strin
   next();
 }
 
-/** Start as many waiting uploads as make sense. */
+/** Start as many waiting uploads as the scheduler allows. */
 export function next(): void {
   touch();
   for (const upload of listed()) {
@@ -81,7 +81,7 @@ export function next(): void {
   const now = Date.now();
   const waiting = new Set(listed().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
   const running = [...underWay];
-  const refused = new Set<boolean>(); // small ones, large ones
+  const refused = new Set<boolean>(); // keyed by isLarge
   for (const upload of waiting) {
     const isLarge = !isSmall(upload.file.size);
     if (refused.has(isLarge)) continue;
@@ -95,7 +95,7 @@ export function next(): void {
   }
 }
 
-/** Stop sending a file. What the server has confirmed is kept. */
+/** Stop sending a file. The bytes that the server has confirmed are kept. */
 export function halt(upload: Upload): void {
   const { stop } = upload;
   upload.stop = undefined;
@@ -103,7 +103,7 @@ export function halt(upload: Upload): void {
   stop?.abort();
 }
 
-/** The sizes of all requests that are under way. */
+/** The sizes of all requests in flight. */
 const underWay: number[] = [];
 
 async function run(uploads: Upload[], size: number): Promise<void> {
@@ -117,7 +117,7 @@ async function run(uploads: Upload[], size: number): Promise<void> {
     const outcome = outcomes[at];
     upload.stop = undefined;
     if (!(outcome instanceof Error)) finish(upload, outcome);
-    else if (stop.signal.aborted) upload.state = "waiting"; // because of another one in its group
+    else if (stop.signal.aborted) upload.state = "waiting"; // aborted by another upload in its group
     else settle(upload, outcome, uploads.length > 1);
   });
   remember(uploads.filter(({ state }) => state === "done").map(rememberedOf));
@@ -141,7 +141,7 @@ function finish(upload: Upload, stored: Stored): void {
   if (isOwn(upload.batch)) recordOriginal(upload, stored).then(() => upload.batch.rules?.end(upload));
 }
 
-/** Decide how an upload goes on after an error. */
+/** Decide what happens to an upload after an error. */
 function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
   upload.sent = upload.kept;
   upload.state = "waiting";
@@ -151,7 +151,7 @@ function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
     return void Object.assign(upload, { isReady: false, requestId: randomId(), url: undefined });
   }
   if (wasInGroup && recovery.how === "failed") {
-    upload.isAlone = true; // the server explains errors better for single files
+    upload.isAlone = true; // the server reports better errors for single files
     return;
   }
   if (recovery.how === "offline") isOnline.value = false;
@@ -159,7 +159,8 @@ function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
     upload.retryAt = Date.now() + recovery.afterS * 1000;
     setTimeout(next, recovery.afterS * 1000 + 10);
   } else if (recovery.how === "full" && isOwn(upload.batch)) {
-    // Each refusal costs a photo's data. So all of a backup wait, and those go on that fit into the free storage.
+    // Each rejected upload wastes a photo's worth of data, so make all backup uploads wait. The ones that fit in the
+    // free storage will resume.
     const others = upload.batch.rules ? listed().filter(({ batch, state }) => batch.rules && state === "waiting") : [];
     for (const each of [upload, ...others]) each.state = "full";
     refreshStorage().catch(() => {});
@@ -177,21 +178,21 @@ function fail(upload: Upload, error: unknown): void {
   said.value = `${upload.name}: ${failureText(error)}`;
 }
 
-/** A folder below the target is made again. If the target itself is gone, nothing of the batch can be sent. */
+/** Handle a missing folder. Subfolders are recreated, but if the target itself is gone, the whole batch fails. */
 function loseFolder(upload: Upload, error: unknown): void {
   upload.batch.folders.forget(folderOf(upload.path));
   if (upload.tries < 2 && folderOf(upload.path)) return;
   for (const each of listed()) if (each.batch === upload.batch && each.state === "waiting") fail(each, error);
 }
 
-/** Nothing moves any more: say how it went, and forget what is complete. */
+/** Announce the result and forget completed batches, once no uploads are active. */
 function rest(): void {
   const { all, done } = summarize(listed());
   if (done === all) said.value = t(plural("{n} file uploaded", "{n} files uploaded"), { n: all });
   refreshStorage().catch(() => {});
   const open = new Set(listed().filter(({ state }) => state !== "done").map(({ batch }) => batch));
   const complete = listed().filter(({ batch }) => !open.has(batch)).map(keyOf);
-  // Another tab that was given the same files still looks there.
+  // Wait first, because another tab with the same files may still need these records.
   setTimeout(() => forget(complete), OTHER_TABS_MS);
 }
 

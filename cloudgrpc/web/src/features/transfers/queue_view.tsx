@@ -1,4 +1,4 @@
-/** The list of uploads at the edge of every page, and what else belongs to giving files. */
+/** The upload list at the edge of every page, and the rest of the interface for adding files. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -31,7 +31,7 @@ export function Queue(): JSX.Element {
   return (
     <>
       <p class="sr" role="status">{said.value}</p>
-      {/* Uploads change in place, and a component is drawn again only if its properties differ. */}
+      {/* Uploads are mutated in place, and a component only re-renders if its props change, so pass a copy. */}
       {changed.value >= 0 && listed().length > 0 && <List uploads={[...listed()]} />}
       <DropPlace />
     </>
@@ -41,7 +41,7 @@ export function Queue(): JSX.Element {
 function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   const sum = summarize(uploads);
   const isOpen = openness.value === "auto" ? wide.matches : openness.value === "yes";
-  const rows = isOpen ? worthSeeing(uploads, MAX_ROWS) : []; // hidden rows would cost a phone more than its uploads
+  const rows = isOpen ? worthSeeing(uploads, MAX_ROWS) : []; // on a phone, hidden rows cost more than the uploads
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>
@@ -71,7 +71,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   );
 }
 
-/** What helps when the uploads wait for storage. */
+/** Show how to get more storage when uploads are waiting for it. */
 export function WayOut({ sum }: { sum: Summary }): JSX.Element | null {
   if (!sum.full || sum.active) return null;
   return (
@@ -85,7 +85,7 @@ export function WayOut({ sum }: { sum: Summary }): JSX.Element | null {
   );
 }
 
-/** Name what trash and older versions hold, because deleting them frees storage without a purchase. */
+/** Show the storage used by trash and previous versions, which the user can free up instead of buying more. */
 function Past(): JSX.Element | null {
   const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
   if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
@@ -148,7 +148,7 @@ function whyWaiting(): Message {
   return storage.value?.quotaBytes ? msg("Your storage is full") : msg("Not enough storage");
 }
 
-/** 64% · 0.4 MB/s · 3 min left. Without the rest until it is known. */
+/** Format progress as "64% · 0.4 MB/s · 3 min left", or only the percentage until the speed is known. */
 function pacing({ kept, left, running }: Summary): string {
   const perSecond = pace.perSecond();
   if (!perSecond || !running) return percent(kept);
@@ -163,7 +163,7 @@ function percent(share: number): string {
   return new Intl.NumberFormat(language.value, { style: "percent" }).format(Math.floor(share * 100) / 100);
 }
 
-/** The buttons for all uploads at once. */
+/** Show the buttons that apply to all uploads. */
 function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }): JSX.Element {
   if (sum.active) return <RowButton icon="pause" name={msg("Pause all")} onClick={() => pause(uploads)} />;
   if (sum.done === sum.all) return <RowButton icon="close" name={msg("Close")} onClick={clear} />;
@@ -250,7 +250,7 @@ function RowActions({ upload, state }: { upload: Upload; state: State }): JSX.El
   );
 }
 
-/** Dark stitches are on the server, pale ones on their way. */
+/** Draw a stitched progress bar: dark for bytes the server has confirmed, pale for bytes in transit. */
 function Stitches(
   { kept, sent, name, isWaiting = false }: { kept: number; sent: number; name?: string; isWaiting?: boolean },
 ): JSX.Element {

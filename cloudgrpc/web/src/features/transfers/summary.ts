@@ -1,7 +1,7 @@
-/** Sum up a list of uploads. */
+/** Summarise a list of uploads. */
 import type { Upload } from "./upload.ts";
 
-/** What a file costs besides its bytes, so that a thousand small ones count, too. */
+/** The overhead per file, in bytes, so that a thousand small files also count towards progress. */
 export const FILE_COST = 50_000;
 
 export interface Summary {
@@ -11,15 +11,15 @@ export interface Summary {
   paused: number;
   full: number;
   held: number;
-  /** Uploads that go on without anybody's help, and how many of them are sent now. */
+  /** The number of uploads that continue without user action, and how many of them are being sent now. */
   active: number;
   running: number;
-  /** How much the server has, and how much has left, from 0 to 1. */
+  /** The fraction that the server has confirmed and the fraction sent, from 0 to 1. */
   kept: number;
   sent: number;
-  /** What has still to leave, in bytes and `FILE_COST`. */
+  /** The bytes left to send, including `FILE_COST` for each file. */
   left: number;
-  /** The size of what waits for storage. */
+  /** The bytes that are waiting for free storage. */
   fullBytes: number;
 }
 
@@ -42,7 +42,11 @@ export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sen
 
 const ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "held", "done"];
 
-/** Return the uploads worth seeing, first those that move or need somebody, and the latest of those that are done. */
+/**
+ * Return the uploads to display: those running or needing attention first, then the rest.
+ *
+ * Finished uploads come last, newest first.
+ */
 export function worthSeeing<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], limit: number): T[] {
   const groups = new Map<string, T[]>(ORDER.map((state) => [state, []]));
   for (const upload of uploads) groups.get(upload.state)?.push(upload);

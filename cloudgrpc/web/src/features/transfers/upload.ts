@@ -1,4 +1,4 @@
-/** One file on its way to the server. */
+/** Types and helpers for a single file upload. */
 import { randomId } from "../../lib/random.ts";
 import type { Folders } from "./folders.ts";
 import { nameOf } from "./names.ts";
@@ -7,40 +7,40 @@ import type { Stored, Transmit } from "./sending/tus.ts";
 
 export interface UploadItem {
   file: File;
-  /** Its place below the target: "sub/dir/name". */
+  /** The path relative to the target, such as "sub/dir/name". */
   path: string;
-  /** Read the file's state on the disk again, where the browser can. */
+  /** Get the file's current state from disk, if the browser supports it. */
   renew?: () => Promise<File>;
 }
 
 export interface Target {
   folderId: string;
-  /** The address of the folder's page. */
+  /** The URL path of the folder's page. */
   path: string;
 }
 
-/** What was given at once, for one folder. */
+/** Files that were added together, for one target folder. */
 export interface Batch {
   target: Target;
   folders: Folders;
   rules?: Rules;
 }
 
-/** How the uploads of a backup go. */
+/** Hooks that control a backup's uploads. */
 export interface Rules {
-  /** Return what an upload must wait for, or "" if it may start. */
+  /** Return the reason an upload has to wait, or "" if it can start. */
   holdUp(upload: Upload): string;
-  /** Give an upload its content and a free name. Returns the stored file if nothing needs to be sent after all. */
+  /** Set an upload's content and an unused name. Returns the stored file if there turns out to be nothing to send. */
   ready(upload: Upload, folderId: string): Promise<Stored | undefined>;
-  /** Return a way to send that counts the bytes. It raises `Held` for a request that must wait. */
+  /** Wrap `transmit` to count the bytes sent. The wrapper throws `Held` if a request has to wait. */
   meter(transmit: Transmit): Transmit;
-  /** The upload is done, or was removed. */
+  /** Called when the upload finishes or is removed. */
   end(upload: Upload): void;
 }
 
 export class Held extends Error {}
 
-/** The file on this device, of which an upload may be a smaller copy. */
+/** The original file on this device. The upload may be a downscaled copy. */
 export interface Original {
   mark: string;
   size: number;
@@ -48,14 +48,14 @@ export interface Original {
 }
 
 export type State =
-  /** Its place on the server is being looked at. */
+  /** Checking the destination on the server. */
   | "preparing"
   | "waiting"
   | "running"
   | "paused"
-  /** Waits until there is storage for it. */
+  /** Waiting for free storage. */
   | "full"
-  /** Waits until its rules allow it. */
+  /** Waiting until the batch's rules allow it to start. */
   | "held"
   | "failed"
   | "done";
@@ -65,29 +65,29 @@ export interface Upload {
   batch: Batch;
   file: File;
   renew?: (() => Promise<File>) | undefined;
-  /** Its place below the target, as it was given. */
+  /** The original path, relative to the target. */
   path: string;
-  /** What it is called on the server. */
+  /** The file's name on the server. */
   name: string;
   fingerprint: string;
-  /** By this the server recognizes a repeated request. */
+  /** The ID that lets the server recognise a retried request. */
   requestId: string;
-  /** 0 if no file may have its name yet; undefined for any version. */
+  /** 0 if there must be no existing file with this name, or undefined to accept any version. */
   expectedVersion: number | undefined;
-  /** Whether it must have a request of its own. */
+  /** Whether the file must be sent in its own request. */
   isAlone: boolean;
-  /** Whether the drive may have its content already. */
+  /** Whether the drive may already contain the same content. */
   mayBeKnown?: boolean;
-  /** Whether its rules have given it its content and name. */
+  /** Whether the batch's rules have set the content and name. */
   isReady?: boolean;
   original?: Original;
-  /** The address of a large upload that has begun. */
+  /** The URL of a large upload, once it has started. */
   url: string | undefined;
   state: State;
-  /** Bytes that the server has confirmed, and those that have left. */
+  /** The bytes that the server has confirmed, and the bytes sent. */
   kept: number;
   sent: number;
-  /** How often it failed without progress. */
+  /** The number of failures since the last progress. */
   tries: number;
   retryAt: number;
   error?: unknown;
@@ -118,12 +118,12 @@ export function newUpload({ file, path, renew }: UploadItem, batch: Batch): Uplo
   };
 }
 
-/** Whether an upload still has something to do without anybody's help. */
+/** Check whether an upload will continue without user action. */
 export function isActive({ state }: Upload): boolean {
   return state === "preparing" || state === "waiting" || state === "running";
 }
 
-/** Whether it goes to the person's own drive, whose storage they can make free or buy. */
+/** Check whether a batch goes to the user's own drive, where they can free up or buy storage. */
 export function isOwn({ target }: Batch): boolean {
   return !target.path.startsWith("/shared");
 }

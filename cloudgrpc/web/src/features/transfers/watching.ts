@@ -1,4 +1,4 @@
-/** What happens around the uploads: the connection, storage, the screen, and people who close the page. */
+/** Watch the connection and free storage during uploads, keep the screen awake, and warn before the page is closed. */
 import { effect } from "@preact/signals";
 import { isOnline, send } from "../../lib/api.ts";
 import { askBeforeLeaving } from "../../lib/leaving.ts";
@@ -10,9 +10,9 @@ import { showTab } from "./resuming/memory.ts";
 import { isActive } from "./upload.ts";
 
 const LOOK_MS = 5000;
-const STORAGE_LOOKS = 4; // look for free storage at every fourth look
+const STORAGE_LOOKS = 4; // check for free storage on every fourth poll
 
-/** Watch until the returned function is called. */
+/** Start the watchers, and return a function that stops them. */
 export function watchUploads(): () => void {
   let looks = 0;
   showTab();
@@ -47,12 +47,12 @@ function isBusy(): boolean {
   return listed().some(isActive);
 }
 
-/** The page itself looks for the connection only while somebody sees it. */
+/** Probe the connection from a hidden tab. The app's own probe only runs while the page is visible. */
 function look(): void {
   send("/static/mark.svg", { method: "HEAD" }).catch(() => {});
 }
 
-/** Continue the uploads that fit into the free storage now. */
+/** Resume the uploads that now fit in the free storage. */
 function useStorage(freeBytes: number): void {
   let left = freeBytes;
   for (const upload of listed()) {
@@ -65,7 +65,7 @@ function useStorage(freeBytes: number): void {
 
 let awake: Promise<WakeLockSentinel | undefined> | undefined;
 
-/** A phone that falls asleep stops sending. */
+/** Hold a screen wake lock while needed, because a phone stops uploading when it sleeps. */
 function keepAwake(isNeeded: boolean): void {
   if (isNeeded && !awake && !document.hidden) {
     awake = navigator.wakeLock?.request("screen").catch(() => undefined);

@@ -1,4 +1,4 @@
-/** The access keys of one account. Operators create them only for accounts that nobody has signed in to. */
+/** An account's access keys. Admins can only create keys for accounts that no one has signed in to. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import type { AccessKeyInfo, UserInfo } from "../../../lib/rpc_types.ts";

@@ -24,7 +24,7 @@ export function inviteUsers(): Promise<unknown> {
   return askWhomToInvite([], "", true);
 }
 
-/** The dialog opens again with the parts of a list that were not understood, so that they can be corrected. */
+/** If parts of the list can't be parsed, the dialog reopens with those parts so that the admin can correct them. */
 function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean): Promise<unknown> {
   return question({
     title: t("Invite"),
@@ -117,7 +117,7 @@ export function changeQuota(user: UserInfo): Promise<unknown> {
   });
 }
 
-/** Shows the consequences while the quota is typed. */
+/** A quota field that previews the effect of the new quota as the admin types. */
 function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
   const [quota, setQuota] = useState<number>();
   const before = num(user?.storageAllocated);

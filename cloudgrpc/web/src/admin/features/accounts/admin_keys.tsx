@@ -1,4 +1,4 @@
-/** Admin keys. */
+/** List, create and revoke admin keys. */
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { call } from "../../lib/api.ts";

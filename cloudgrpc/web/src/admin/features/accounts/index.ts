@@ -1,3 +1,3 @@
-/** People, their access keys, and admin keys: what the rest of the console uses. */
+/** Public exports of the accounts feature: people, their access keys, and admin keys. */
 export { KeysPage, roleName } from "./admin_keys.tsx";
 export { PeoplePage, PersonPage } from "./pages.tsx";

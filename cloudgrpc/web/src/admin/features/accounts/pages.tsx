@@ -1,4 +1,4 @@
-/** The list of accounts, and one account. */
+/** The account list and account detail pages. */
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";

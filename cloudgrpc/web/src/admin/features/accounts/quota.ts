@@ -1,9 +1,12 @@
-/** Read a quota as operators type it. */
+/** Parse quotas entered by admins. */
 
-// At most two decimals, because 1,500 is a different number in English and in French.
+// Allow at most two decimal places, because "1,500" means different numbers in English and French.
 const QUOTA = /^([+-]?)\s*(\d+(?:[.,]\d\d?)?)\s*([KMGT])i?[BO]$/i;
 
-/** Return the bytes of "2 GB" or "1,5 Go", or `before` changed by "+500 MB". Undefined for other text. */
+/**
+ * Convert a size such as "2 GB" or "1,5 Go" to bytes, or apply a change such as "+500 MB" to `before`. Return undefined
+ * for any other text.
+ */
 export function quotaOf(text: string, before = 0): number | undefined {
   if (text.trim() === "0") return 0;
   const [, sign, amount, unit] = QUOTA.exec(text.trim()) ?? [];

@@ -1,4 +1,4 @@
-/** Give a person a link or QR code that signs in once, without any mail. */
+/** Create a single-use sign-in link or QR code for someone, without sending an email. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
@@ -9,7 +9,7 @@ import { dated } from "../../lib/texts.ts";
 import { Copyable, Field } from "../../ui/fields.tsx";
 import { question, tell } from "../../ui/questions.tsx";
 
-/** Without `user`, ask who gets the link. */
+/** If `user` is omitted, the dialog asks who the link is for. */
 export function makeSignInLink(user?: UserInfo): Promise<unknown> {
   return question({
     title: t("Sign-in link"),
@@ -36,7 +36,7 @@ function MadeLink(
   { link, squaresOf }: { link: MakeSignInLinkResponse; squaresOf: (text: string) => Squares },
 ): JSX.Element {
   const urls = [link.url!, ...link.otherUrls ?? []];
-  // The person is probably where the operator is.
+  // Default to the origin that the admin is using, because the recipient is probably in the same place.
   const [url, setUrl] = useState(urls.find((each) => new URL(each).origin === location.origin) ?? urls[0]);
   return (
     <>

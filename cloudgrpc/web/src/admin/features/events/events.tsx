@@ -1,4 +1,4 @@
-/** Events as they happen. */
+/** The live event feed. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";
@@ -18,7 +18,7 @@ import { ActionButton, Fault } from "../../ui/questions.tsx";
 import { follow } from "./feed.ts";
 
 const STEP = 100;
-/** By the types that each topic selects. */
+/** Topic labels, keyed by the event types that each topic matches. */
 const TOPICS: Record<string, Message> = {
   "": msg("All"),
   "node. certificate. authority.": msg("Nodes"),
@@ -67,7 +67,7 @@ export function EventsPage(): JSX.Element {
   );
 }
 
-/** `children` follow a list that may have older events. */
+/** `children` are shown after the list when there may be older events to load. */
 export function Feed(
   { filter = {}, limit, isPaused, children }: {
     filter?: StreamEventsRequest;
@@ -91,13 +91,13 @@ export function Feed(
   );
 }
 
-/** In English, operators read the server's message, which has more details. */
+/** In English, admins see the server's own message instead, because it is more detailed. */
 function eventText(coded: Coded): string | undefined {
   if (language.value === ENGLISH) return undefined;
   return say("event", coded) ?? accountEventText(coded);
 }
 
-/** Today's events need no date. */
+/** Omit the date for today's events. */
 function timeOrDate(timestamp = ""): string {
   const date = new Date(timestamp);
   return date.toDateString() === new Date().toDateString() ? time(date) : dated(timestamp);

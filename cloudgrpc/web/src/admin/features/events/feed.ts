@@ -1,13 +1,13 @@
-/** Follow events: first the newest, then each new one, without gaps after a lost line. */
+/** Stream events: load the most recent ones, then receive new ones, without missing any if the connection drops. */
 import { ApiError } from "../../../lib/api.ts";
 import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
 import { num, stream } from "../../lib/api.ts";
 import { cluster, pause } from "../../lib/live.ts";
 
 const RETRY_MS = 2000;
-const SILENCE_MS = 50_000; // a line can die without a sign, so each stream is replaced after this time
+const SILENCE_MS = 50_000; // a connection can die silently, so each stream is reopened after this long
 
-/** Report the newest `limit` events, the oldest first, until `stop`. */
+/** Call `report` with the latest `limit` events, oldest first, until `stop` is aborted. */
 export async function follow(
   filter: StreamEventsRequest,
   limit: number,
@@ -16,7 +16,7 @@ export async function follow(
 ): Promise<void> {
   let known: Known | undefined;
   for (; !stop.aborted; await pause(RETRY_MS)) {
-    if (document.hidden) continue; // browsers have only six connections for all tabs
+    if (document.hidden) continue; // browsers share just six connections between all tabs
     const line = new AbortController();
     const cut = () => line.abort();
     stop.addEventListener("abort", cut, { signal: line.signal });
@@ -34,7 +34,7 @@ export async function follow(
     } catch (error) {
       if (error instanceof ApiError && !error.isOffline && !stop.aborted) {
         report(known?.events, error);
-        if (error.facts.field === "after_id") known = undefined; // the gateway has another database now
+        if (error.facts.field === "after_id") known = undefined; // the gateway has a different database now
       }
     }
     cut();
@@ -53,7 +53,7 @@ function extended(known: Known, events: SystemEvent[], limit: number): Known {
   };
 }
 
-/** The stream only runs forward, so search ever longer ranges until enough events match. */
+/** The stream can only be read forwards, so search increasingly long ranges until enough events match. */
 async function newest(filter: StreamEventsRequest, limit: number, signal: AbortSignal): Promise<Known> {
   const lastId = num(cluster.peek().lastEventId);
   for (let back = limit;; back *= 8) {

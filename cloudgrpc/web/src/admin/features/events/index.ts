@@ -1,2 +1,2 @@
-/** Events: what the rest of the console uses. */
+/** Public exports of the events feature. */
 export { EventList, EventsPage, Feed } from "./events.tsx";

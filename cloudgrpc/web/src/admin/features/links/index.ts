@@ -1,3 +1,3 @@
-/** Public links: what the rest of the console uses. */
+/** Public exports of the links feature. */
 export { LinkList, LinksPage } from "./links.tsx";
 export { ReportsPage } from "./reports.tsx";

@@ -1,4 +1,4 @@
-/** The public links of all accounts. Operators do not see their addresses. */
+/** The public links of all accounts. Admins can't see the links' URLs. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";

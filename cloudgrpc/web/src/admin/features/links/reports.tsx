@@ -1,4 +1,4 @@
-/** The queue of reported links, and the accounts whose links send most. */
+/** The queue of reported links, and the accounts with the most link traffic. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
@@ -42,7 +42,7 @@ export function ReportsPage(): JSX.Element {
   );
 }
 
-/** Return a function that makes the buttons by which an operator decides about a link. */
+/** Return a function that renders the moderation buttons for a link. */
 export function decisions(link: string | undefined, lines: (string | undefined)[]) {
   return (action: string, words: Message, isLoss?: boolean): JSX.Element => {
     const submit = ({ reason, files = "" }: Record<string, string>) => {
@@ -65,7 +65,7 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
   };
 }
 
-/** `isChange`: the link is taken down already, so the list replaces what was blocked. */
+/** `isChange` means that the link has already been taken down, so this list replaces the currently blocked files. */
 function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
   const label = isChange ? t("Block only these files") : t("Block only these files (optional)");
   const help = isChange ? t("Enter one path per line, or / for all files.") : t(

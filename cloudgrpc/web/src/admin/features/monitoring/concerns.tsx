@@ -1,4 +1,4 @@
-/** What needs an operator, in the gateway's order, each with its remedy. */
+/** Warnings that need an admin's attention, each with its fix, in the order the gateway lists them. */
 import type { JSX } from "preact";
 import { say } from "../../../lib/catalogue.ts";
 import { duration } from "../../../lib/format.ts";
@@ -13,7 +13,7 @@ import { addNode, repair, timeLeft } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaim, reconcile, restoreNewerState } from "../upkeep/index.ts";
 
 const add = () => <ActionButton name={t("Add node")} run={addNode} />;
-/** In English, a button takes the place of the gateway's advice, which names commands. */
+/** Buttons that are shown instead of the gateway's advice, which in English refers to commands. */
 const REMEDIES: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
   no_writes: add,

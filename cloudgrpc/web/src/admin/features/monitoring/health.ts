@@ -1,4 +1,4 @@
-/** The health of the cluster, and the risk that its operator has accepted, in one sentence each. */
+/** One-sentence summaries of the cluster's health and of the risk that the admin has accepted. */
 import { plural, t } from "../../../lib/language.ts";
 import type { SystemStatusResponse } from "../../../lib/rpc_types.ts";
 import { num } from "../../lib/api.ts";

@@ -1,2 +1,2 @@
-/** The cluster's health: what the rest of the console uses. */
+/** Public exports of the cluster monitoring feature. */
 export { OverviewPage } from "./overview.tsx";

@@ -1,4 +1,4 @@
-/** The first page: health, what needs an operator, the last day, the pool, nodes and events. */
+/** The overview page: health, warnings, the last 24 hours, the storage pool, nodes and events. */
 import type { JSX } from "preact";
 import { money, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";

@@ -1,4 +1,4 @@
-/** The disk space of all nodes, by what uses it. */
+/** A breakdown of disk usage across all nodes. */
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";

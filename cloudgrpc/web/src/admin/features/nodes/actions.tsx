@@ -1,4 +1,4 @@
-/** Drain, limit, trust, remove, revoke, repair and scrub, with the questions of the command line. */
+/** Node actions (drain, limit, trust, remove, revoke, repair and scrub), with the same prompts as the command line. */
 import { ApiError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -108,7 +108,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     button: t("Remove {node}", { node }),
     isLoss: true,
     submit: async () => {
-      // Another node may have failed while the question was open.
+      // Another node may have failed while the dialog was open.
       if (num((await preview()).chunksLost) > num(loss.chunksLost)) {
         throw new ApiError(
           "loss_grew",

@@ -1,4 +1,4 @@
-/** Add a node: the command for its machine, its join code, and its arrival. */
+/** Add a node: show the command to run on its machine and the join code, then wait for the node to join. */
 import type { JSX } from "preact";
 import { ApiError } from "../../../lib/api.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
@@ -11,7 +11,7 @@ import { bytesOf } from "./actions.tsx";
 
 const RECENT_EVENTS = 50_000;
 const LOOPBACK = /^(127\.|localhost\b|\[?::1\b)/;
-// These go into a command line, so they contain nothing that a shell interprets.
+// These values end up in a shell command, so the patterns exclude anything that a shell would interpret.
 const NAME = "[a-z0-9][a-z0-9\\-]{0,62}";
 const HOST = "[A-Za-z0-9:][A-Za-z0-9.:\\-]*";
 
@@ -85,7 +85,7 @@ export async function addNode(): Promise<unknown> {
   });
 }
 
-/** The folder of a removed node cannot join again, so its name is a poor suggestion. */
+/** Fetch recent node removals. A removed node's folder can't rejoin, so we avoid suggesting its name again. */
 async function removed(): Promise<SystemEvent[]> {
   const afterId = String(Math.max(0, num(cluster.value.lastEventId) - RECENT_EVENTS));
   const found = [];

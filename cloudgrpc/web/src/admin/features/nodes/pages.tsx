@@ -1,4 +1,4 @@
-/** The list of nodes, and one node. */
+/** The node list and node detail pages. */
 import type { JSX } from "preact";
 import { say } from "../../../lib/catalogue.ts";
 import { duration } from "../../../lib/format.ts";
@@ -50,7 +50,7 @@ function latency({ latencyMs = 0, status }: NodeInfo): string {
   return latencyMs < 0 || status === "offline" ? "–" : `${count(Math.ceil(latencyMs))}\u00a0ms`;
 }
 
-/** Lines are sold in bits. */
+/** Use bits rather than bytes, because that is how internet connections are advertised. */
 function speed(bytesS = 0): string {
   const mbitS = (bytesS * 8 / 1e6).toLocaleString(language.value, { maximumSignificantDigits: 2 });
   return bytesS ? `${mbitS}\u00a0Mbit/s` : "–";

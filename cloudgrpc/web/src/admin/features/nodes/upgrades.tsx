@@ -1,4 +1,4 @@
-/** The nodes that do not run the server's release, and their upgrade. */
+/** List and upgrade nodes that aren't running the same release as the server. */
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";

@@ -1,4 +1,4 @@
-/** Ask for an amount as its currency is written. A browser's own field for numbers reads "2.000" as two. */
+/** An amount field that accepts the currency's usual notation. A native number input would read "2.000" as 2. */
 import type { JSX, TargetedEvent } from "preact";
 import { useState } from "preact/hooks";
 import { typedAmount } from "../../../lib/amounts.ts";
@@ -6,10 +6,10 @@ import { money } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { Field } from "../../ui/fields.tsx";
 
-/** This is the gateway's limit for one payment. */
+/** The gateway's limit for a single payment. */
 const MAX_AMOUNT = 100_000_000;
 
-/** Return the whole units of a typed amount, because no price has cents. Return 0 if it is unclear or too large. */
+/** Parse an amount and round it down, because prices never include cents. Return 0 if it is unclear or too large. */
 export function wholeAmount(text: string | undefined, currency?: string): number {
   const amount = typedAmount(text ?? "", currency) ?? 0;
   return amount <= MAX_AMOUNT ? Math.floor(amount) : 0;

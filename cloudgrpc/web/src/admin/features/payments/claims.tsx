@@ -1,4 +1,4 @@
-/** The transfers that buyers say to have sent, and that wait for the operator's confirmation. */
+/** Transfers that customers say they have sent, awaiting confirmation by the admin. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { lasting, money, size } from "../../../lib/format.ts";
@@ -16,7 +16,7 @@ import { ConfirmMatches, Match } from "./matches.tsx";
 import { Places } from "./places.tsx";
 import { Statement } from "./statement.tsx";
 
-/** These lists are long and rarely urgent, and the operator pays for her data. */
+/** Poll infrequently: these lists are long and rarely urgent, and the admin pays for the data they use. */
 const INCOMING_MS = 60_000;
 
 export function ClaimsPage(): JSX.Element {
@@ -52,7 +52,7 @@ export function ClaimsPage(): JSX.Element {
   );
 }
 
-/** Keep the order of the claims, but put the rivals of a claim directly after it. */
+/** Preserve the order of the claims, but move competing claims so that they directly follow the first one. */
 function withRivalsTogether(claims: PaymentClaim[]): PaymentClaim[] {
   const rivalsOf = ({ rivalPaymentIds: ids }: PaymentClaim) =>
     ids ? claims.filter(({ payment }) => ids.includes(payment!.paymentId!)) : [];

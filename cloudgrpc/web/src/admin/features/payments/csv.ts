@@ -1,8 +1,9 @@
-/** Lists as files for spreadsheets. */
+/** Format lists as CSV for spreadsheets. */
 
 /**
- * `separator`: spreadsheets in French expect a semicolon, and with it a decimal comma.
- * The byte-order mark makes Excel read UTF-8.
+ * French spreadsheets expect a semicolon as the `separator`, along with a decimal comma.
+ *
+ * The byte-order mark makes Excel read the file as UTF-8.
  */
 export function csvOf<Row>(rows: Row[], columns: (keyof Row & string)[], separator: string): string {
   const titles = columns.map((name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
@@ -13,7 +14,7 @@ export function csvOf<Row>(rows: Row[], columns: (keyof Row & string)[], separat
   return "\ufeff" + lines.map((line) => line.join(separator) + "\r\n").join("");
 }
 
-/** An apostrophe keeps text from running as a formula, also if the file is split at the other separator. */
+/** Insert an apostrophe to stop text from being run as a formula, even if the file is split on the other separator. */
 export function cell(text: string): string {
   const inert = text.replace(/(^|[,;\t\r\n])(?=[\s"]*[=+\-@])/g, "$1'");
   return /[",;\s]/.test(inert) ? `"${inert.replaceAll('"', '""')}"` : inert;

@@ -1,4 +1,4 @@
-/** Confirm or refuse one transfer. */
+/** Confirm or reject a transfer. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { money } from "../../../lib/format.ts";
@@ -12,16 +12,19 @@ import { suspicionOf, Transaction } from "./transaction.tsx";
 
 export const COMPARE = msg("Always check your own statement, never the customer's SMS. Anyone can fake an SMS.");
 
-/** `transaction` is the incoming one that is meant to pay. With `hasRivals`, other buyers claim the same ID. */
+/**
+ * `transaction` is the incoming transaction that should pay for the order. `hasRivals` means that other customers have
+ * claimed the same ID.
+ */
 interface Decision {
   payment: PaymentRecord;
   transaction?: IncomingTransaction;
   hasRivals?: boolean;
-  /** Confirm is then not the main button, because it would leave the proposed transaction unused. */
+  /** If true, Confirm isn't the primary button, because it would leave the suggested transaction unused. */
   hasProposals?: boolean;
 }
 
-/** An order can also be confirmed if it was never claimed, was refused, or was cancelled. */
+/** An order can be confirmed even if it was never claimed, or was rejected or cancelled. */
 export function Decisions(decision: Decision): JSX.Element | null {
   const { payment, hasProposals } = decision;
   if (payment.receivedAmount) return null;
@@ -64,7 +67,10 @@ export function askToConfirm({ payment, transaction, hasRivals }: Decision): voi
   });
 }
 
-/** In any doubt the field begins empty, so that the operator reads the amount in her account and does not just agree. */
+/**
+ * Return the amount to prefill. If there is any doubt, leave it empty so that the admin has to look up the amount in
+ * their own account instead of just accepting it.
+ */
 function reliableAmount({ currency }: PaymentRecord, transaction?: IncomingTransaction): string {
   if (!transaction || suspicionOf(transaction) || (transaction.currency ?? currency) !== currency) return "";
   const { amount = "" } = transaction;
@@ -98,7 +104,7 @@ function ReceivedAmount({ payment, first }: { payment: PaymentRecord; first: str
   );
 }
 
-/** No choice is preselected, so that a mistyped amount gives nothing away. */
+/** No option is preselected, so that a mistyped amount can't give anything away by accident. */
 function Difference({ payment, received }: { payment: PaymentRecord; received: number }): JSX.Element {
   const { amountXaf: ordered = 0, days = 0, currency } = payment;
   const amount = money(Math.abs(received - ordered), currency);

@@ -1,4 +1,4 @@
-/** Save lists as files for spreadsheets. */
+/** Download lists as CSV files. */
 import { pages } from "../../../lib/api.ts";
 import { language } from "../../../lib/language.ts";
 import type { ListPaymentsRequest, PaymentRecord } from "../../../lib/rpc_types.ts";

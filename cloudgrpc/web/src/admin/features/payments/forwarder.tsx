@@ -1,4 +1,7 @@
-/** Connect the app that forwards the SMS of the operator's phone, and set what the drive may confirm by them. */
+/**
+ * Connect the app that forwards SMS messages from the admin's phone, and choose which payments the server may confirm
+ * from them automatically.
+ */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { money } from "../../../lib/format.ts";

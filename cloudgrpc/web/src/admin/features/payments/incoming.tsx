@@ -1,4 +1,4 @@
-/** The incoming transactions that no order has used, and the used ones that are in doubt. */
+/** Incoming transactions that aren't linked to an order, and linked transactions that are in doubt. */
 import type { JSX } from "preact";
 import { money } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
@@ -101,7 +101,7 @@ export function Incoming(
   );
 }
 
-/** Any account may be typed. Those with an open claim are suggested. */
+/** The admin can enter any account. Accounts with an open claim are offered as suggestions. */
 async function askForBuyer(transaction: IncomingTransaction): Promise<void> {
   const { claims = [] } = await call("ListClaims", {});
   const emails = new Set(claims.map(({ payment }) => payment!.email));

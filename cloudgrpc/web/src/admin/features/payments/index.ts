@@ -1,4 +1,4 @@
-/** Payments: what the rest of the console uses. */
+/** Public exports of the payments feature. */
 export { PaymentsPage, PaymentTable } from "./page.tsx";
 export { SalesPage } from "./sales.tsx";
 export { VouchersPage } from "./vouchers.tsx";

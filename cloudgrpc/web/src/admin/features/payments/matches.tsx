@@ -1,4 +1,4 @@
-/** Show what the incoming transactions say about the claims, and confirm all claims that match. */
+/** Show how claims compare with incoming transactions, and confirm all matching claims. */
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { PaymentClaim, StatementFinding } from "../../../lib/rpc_types.ts";
@@ -10,7 +10,9 @@ import { ActionButton } from "../../ui/questions.tsx";
 import { askToConfirm } from "./decisions.tsx";
 import { Transaction } from "./transaction.tsx";
 
-/** Why a claim does not match, by the gateway's verdict. A transaction itself shows the other reasons. */
+/**
+ * Reasons why a claim doesn't match, keyed by the gateway's verdict. Other reasons are shown on the transaction itself.
+ */
 const DOUBTS: Record<string, Message> = {
   contested: msg("The money has arrived, but more than one person has claimed it. Check who the payer is."),
   other_amount: msg("The amount received doesn't match the order total."),
@@ -20,7 +22,7 @@ const DOUBTS: Record<string, Message> = {
   maybe_counted: msg("You may have already confirmed this payment under a different ID."),
 };
 
-/** Why an ID of the last statement is no incoming transaction. */
+/** Reasons why an ID on the latest statement doesn't count as an incoming transaction. */
 const EXPLANATIONS: Record<string, Message> = {
   paid_out: msg("This is an outgoing payment."),
   failed: msg("This transaction failed or hasn't completed."),
@@ -33,7 +35,7 @@ const CAPS: Record<string, Message> = {
   daily_cap: msg("Your daily limit for automatic confirmation was reached."),
 };
 
-/** `findings` come from the statement that was added last. */
+/** `findings` come from the most recently added statement. */
 export function Match({ claim, findings }: { claim: PaymentClaim; findings?: StatementFinding[] }): JSX.Element {
   const { payment = {}, verdict = "", transaction } = claim;
   if (!transaction) {
@@ -99,7 +101,7 @@ export function ConfirmMatches({ claims }: { claims: PaymentClaim[] }): JSX.Elem
   return <ActionButton class="main" name={name} run={() => confirmAll(matched).finally(changed)} />;
 }
 
-/** Confirm one claim after the other. One that is refused does not stop the rest, and its error is raised at the end. */
+/** Confirm the claims one at a time. If one is rejected, continue with the rest and throw its error at the end. */
 async function confirmAll(claims: PaymentClaim[]): Promise<void> {
   const errors = [];
   for (const claim of claims) {

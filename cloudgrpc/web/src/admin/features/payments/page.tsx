@@ -1,4 +1,7 @@
-/** Payments: those that need a decision, totals, and the list. Days are those of UTC, as in the gateway's totals. */
+/**
+ * The payments page: payments that need a decision, totals and the full list. Dates are in UTC, like the gateway's
+ * totals.
+ */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { day, listed, money, size } from "../../../lib/format.ts";
@@ -20,7 +23,7 @@ import { reasonText } from "./reasons.ts";
 
 const DAY_MS = 86_400_000;
 const CHART_DAYS = 30;
-const TOTALS_MS = 60_000; // seldom, because the gateway asks Campay for the balance each time
+const TOTALS_MS = 60_000; // infrequent, because the gateway asks Campay for the balance each time
 
 export function PaymentsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";

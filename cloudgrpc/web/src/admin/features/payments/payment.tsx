@@ -1,4 +1,4 @@
-/** One payment, and what an operator can decide about it. */
+/** A payment's details, and the actions that an admin can take on it. */
 import type { JSX } from "preact";
 import { day, lasting, money, size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";

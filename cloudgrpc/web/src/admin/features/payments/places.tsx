@@ -1,4 +1,4 @@
-/** The operator's own numbers, to which buyers send money. Only the gateway's own key may change them. */
+/** The admin's payment numbers, which customers send money to. Changing them requires the gateway's own key. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import type { PaymentPlace } from "../../../lib/rpc_types.ts";
@@ -45,13 +45,13 @@ function Place({ place }: { place: PaymentPlace }): JSX.Element {
   );
 }
 
-/** Change the list as it is now, so that a change from another device is not undone. */
+/** Apply the change to a freshly fetched list, to avoid undoing changes made on another device. */
 async function save(change: (places: PaymentPlace[]) => PaymentPlace[]): Promise<void> {
   const { places = [] } = await call("GetPaymentPlaces", {});
   await call("SetPaymentPlaces", { places: change(places) });
 }
 
-/** Change a place, or add one without `old`. */
+/** Edit a payment number, or add a new one if `old` is omitted. */
 function edit(old?: PaymentPlace): void {
   question({
     title: t(old ? "Edit payment number" : "Add number"),

@@ -1,4 +1,4 @@
-/** Why a payment failed or waits for an operator. */
+/** Explain why a payment failed or needs an admin's attention. */
 import { say } from "../../../lib/catalogue.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 

@@ -1,4 +1,4 @@
-/** How the shop does: revenue by month, renewals, what runs out soon, and free against paid storage. */
+/** The sales report: monthly revenue, renewals, upcoming expiries, and free versus paid storage. */
 import type { JSX } from "preact";
 import { day, money, size, written } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
@@ -10,7 +10,7 @@ import { type Column, Live, Pairs, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/questions.tsx";
 import { downloadPayments, saveCsv } from "./downloads.ts";
 
-const REPORT_MS = 60_000; // seldom, because the gateway reads all accounts
+const REPORT_MS = 60_000; // infrequent, because the gateway has to read every account
 
 export function SalesPage(): JSX.Element {
   const report = useLive(() => call("GetShopReport", {}), "", REPORT_MS);

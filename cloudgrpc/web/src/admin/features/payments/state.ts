@@ -1,4 +1,4 @@
-/** The state of a payment, as a word and a colour. */
+/** The label and colour for a payment's status. */
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 

@@ -1,4 +1,4 @@
-/** Add a statement or pasted messages to the incoming transactions. */
+/** Import incoming transactions from a statement or pasted SMS messages. */
 import type { JSX, TargetedEvent } from "preact";
 import { useState } from "preact/hooks";
 import { isError } from "../../../lib/api.ts";
@@ -10,7 +10,7 @@ import { changed } from "../../lib/live.ts";
 import { Field, Lines } from "../../ui/fields.tsx";
 import { Fault, question } from "../../ui/questions.tsx";
 
-/** The gateway's limit, in actions/payments/statement_files.py. */
+/** The gateway's limit, defined in actions/payments/statement_files.py. */
 const MAX_BYTES = 700 << 10;
 
 const FILE_TYPES = ".csv,.tsv,.txt,.xlsx,.xls,.ods,.pdf,text/*";
@@ -107,7 +107,10 @@ function Outcome({ added = 0, comparison = {} }: ImportTransactionsResponse): JS
   );
 }
 
-/** Return the bytes as JSON carries them. The gateway finds their encoding, which the browser would take for UTF-8. */
+/**
+ * Encode the raw bytes as base64 for JSON. The gateway detects the text encoding, whereas the browser would assume
+ * UTF-8.
+ */
 async function base64Of(statement: Blob): Promise<string> {
   const bytes = new Uint8Array(await statement.arrayBuffer());
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));

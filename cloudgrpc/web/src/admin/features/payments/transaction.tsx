@@ -1,11 +1,11 @@
-/** Show one incoming transaction. */
+/** Display an incoming transaction. */
 import type { JSX } from "preact";
 import { money } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { IncomingTransaction } from "../../../lib/rpc_types.ts";
 import { dated } from "../../lib/texts.ts";
 
-/** Why a forwarded SMS may be false, by its hold. */
+/** Reasons why a forwarded SMS may be fake, keyed by the transaction's `hold` value. */
 const SUSPICIONS: Record<string, Message> = {
   unknown_layout: msg("This SMS is in an unknown format. Check your mobile money account."),
   balance: msg(
@@ -14,7 +14,7 @@ const SUSPICIONS: Record<string, Message> = {
   refused: msg("You've already rejected a claim for this transaction."),
 };
 
-/** Return why the operator should not rely on a transaction, or "". */
+/** Return the reason why the admin shouldn't trust a transaction, or "" if there isn't one. */
 export function suspicionOf({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
   if (isReversed) {
     return t(

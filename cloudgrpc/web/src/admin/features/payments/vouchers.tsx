@@ -1,4 +1,4 @@
-/** Vouchers: create, print, list and revoke them. */
+/** Create, print, list and revoke vouchers. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { lasting, money, size } from "../../../lib/format.ts";
@@ -13,7 +13,7 @@ import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
 import { saveCsv } from "./downloads.ts";
 
-/** The gateway keeps no codes. They stay here, also while the operator looks at other views. */
+/** The gateway doesn't store voucher codes, so keep them here even while the admin visits other pages. */
 const created = signal<VoucherInfo[]>([]);
 askBeforeLeaving(() => created.value.length > 0);
 

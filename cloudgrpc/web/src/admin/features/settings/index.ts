@@ -1,2 +1,2 @@
-/** Settings: what the rest of the console uses. */
+/** Public exports of the settings feature. */
 export { JoiningNote, SettingsPage } from "./settings.tsx";

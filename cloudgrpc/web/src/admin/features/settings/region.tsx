@@ -1,4 +1,4 @@
-/** The fields for the drive's country, currency and time zone. Choosing a country proposes the other two. */
+/** Fields for the server's country, currency and time zone. Choosing a country prefills the other two. */
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { language, t } from "../../../lib/language.ts";
@@ -7,7 +7,7 @@ import type { SiteSettings } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { Field } from "../../ui/fields.tsx";
 
-/** Return a country's name in the reader's language. Old browsers know no names, and show the code. */
+/** Return a country's name in the user's language. Old browsers don't have the names, so they show the code. */
 export function countryName(code = ""): string {
   if (!code || !Intl.DisplayNames) return code;
   return new Intl.DisplayNames([language.value], { type: "region" }).of(code) ?? code;
@@ -18,7 +18,7 @@ export function RegionFields({ first }: { first: SiteSettings }): JSX.Element {
   const [chosen, setChosen] = useState(first);
   const { country = "", currency = "", timeZone = "" } = chosen;
   const site = useLoaded(() => call("GetSite", { withCountries: true })).data;
-  // Until the list has arrived, the present country is the only choice.
+  // Until the list has loaded, the current country is the only option.
   const countries = site?.countries ?? [first];
   const options = countries.map((each) => ({ code: each.country, name: countryName(each.country) }));
   options.sort((a, b) => a.name.localeCompare(b.name, language.value));

@@ -1,4 +1,4 @@
-/** Who may join, how the drive presents itself, and prices. */
+/** The settings page: who can sign up, how the site is presented, and prices. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError } from "../../../lib/api.ts";
@@ -27,13 +27,13 @@ interface SettingProps {
   icon: string;
   title: Message;
   text: ComponentChildren;
-  /** The fields of SiteSettings that it changes, as the proto names them. */
+  /** The SiteSettings fields that this setting changes, spelled as in the proto file. */
   names: string[];
   read?: (fields: Record<string, string>) => SiteSettings | Promise<SiteSettings>;
   children: ComponentChildren;
 }
 
-/** One row, whose children are the fields of its dialog. */
+/** A row in the settings list. `children` are the fields of its edit dialog. */
 function Setting({ site, icon, title, text, names, read = (fields) => fields, children }: SettingProps): JSX.Element {
   const change = () =>
     question({
@@ -282,7 +282,7 @@ async function logoOf(file: Blob): Promise<SiteSettings> {
 
 function TierFields({ first, currency }: { first: TierSetting[]; currency: string | undefined }): JSX.Element {
   const [tiers, setTiers] = useState(first.map(({ days, ...tier }): TierSetting => days ? { ...tier, days } : tier));
-  // Numbers stay text as they were typed, which protobuf's JSON accepts.
+  // Numbers are kept as strings, exactly as typed, which protobuf's JSON format accepts.
   const bound = (at: number, name: keyof TierSetting) => ({
     value: tiers[at][name] ?? "",
     onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) =>

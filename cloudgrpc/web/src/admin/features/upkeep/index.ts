@@ -1,3 +1,3 @@
-/** Work on the whole cluster: what the rest of the console uses. */
+/** Public exports of the cluster maintenance feature. */
 export { checkCluster } from "./checking.tsx";
 export { ClockItem, reclaim, reconcile, restoreNewerState, UpkeepPage } from "./upkeep.tsx";

@@ -1,4 +1,4 @@
-/** Work on the whole cluster: repair, scrub, check, disk space, backups and the clock. */
+/** Cluster maintenance: repair, scrub, consistency check, disk space, backups and the clock. */
 import type { JSX } from "preact";
 import { day, duration, size, time } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
@@ -14,7 +14,7 @@ import { ActionButton, question } from "../../ui/questions.tsx";
 import { repair, scrub } from "../nodes/index.ts";
 import { checkCluster } from "./checking.tsx";
 
-const CLOCK_TOLERANCE_MS = 600_000; // as on the command line
+const CLOCK_TOLERANCE_MS = 600_000; // the same as on the command line
 
 export function UpkeepPage(): JSX.Element {
   const status = cluster.value;

@@ -1,4 +1,7 @@
-/** The person's account. Name, address, language and devices are in view, and all else opens with a tap. */
+/**
+ * The account page. Name, email address, language and devices are always visible; the other sections expand when
+ * tapped.
+ */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
@@ -37,7 +40,7 @@ export function AccountPage(): JSX.Element {
   const { email, closesAt } = account.value ?? {};
   const [endings, setEndings] = useState(0);
   useEffect(() => {
-    // The page was loaded again while one of these waited for its code.
+    // Reopen the dialog if the page was reloaded while it was waiting for a code.
     if (email && stepOf("close")) closeAccount();
     if (email && stepOf("changeAddress")) changeAddress();
   }, [!email]);
@@ -95,7 +98,7 @@ export function AccountPage(): JSX.Element {
 }
 
 function changeAddress(): void {
-  // No code could prove the new address.
+  // Without emailed codes, there's no way to verify the new address.
   if (start.hasNoCodes) return toast(t("This server doesn't send email. Ask the admin to change your email address."));
   openDialog((close) => <EmailDialog close={close} />).then(endStep);
 }
@@ -157,7 +160,7 @@ function Person(): JSX.Element {
   );
 }
 
-/** A session, or the key of a sync app. */
+/** A signed-in device: either a session or a sync app's access key. */
 type Connected = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
 
 function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
@@ -228,7 +231,7 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   );
 }
 
-/** This device first, then by last use. */
+/** Sort devices with the current one first, then by most recent use. */
 function inOrder(devices: Connected[]): Connected[] {
   const rank = (each: Connected) => each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? each.createdAt ?? "");
   return [...devices].sort((a, b) => rank(b) - rank(a));
@@ -257,7 +260,7 @@ function Device({ device, end }: { device: Connected; end: () => void }): JSX.El
 }
 
 function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
-  // The call comes first, because the browser would report an ended session only as "Failed".
+  // Make an API call first, because if the session has expired, the browser would only report the download as "Failed".
   const button = (label: string, href: string) => (
     <button
       type="button"
@@ -315,7 +318,7 @@ function Close(): JSX.Element {
   );
 }
 
-/** Closing needs a new code, so that an unlocked phone is not enough. */
+/** The dialog for closing the account. It requires a new code, so that an unlocked phone isn't enough. */
 function CloseDialog({ close }: { close: () => void }): JSX.Element {
   const email = account.value?.email ?? "";
   const work = useWork();

@@ -1,4 +1,4 @@
-/** A device's last photo, and the files that it was refused. */
+/** A device's backup status: its latest photo and any files that were rejected. */
 import type { JSX } from "preact";
 import { when } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";

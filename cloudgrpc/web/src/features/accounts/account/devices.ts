@@ -1,7 +1,7 @@
-/** Names for the programs that opened a session, from what they report about themselves. */
+/** Derives a device name from the user agent of the client that opened a session. */
 import { t } from "../../../lib/language.ts";
 
-/** In this order: most browsers also name the ones that they are compatible with. */
+/** Order matters: most user agent strings also mention the browsers they're compatible with. */
 const BROWSERS: [pattern: RegExp, name: string][] = [
   [/SamsungBrowser/, "Samsung Internet"],
   [/OPR\/|Opera/, "Opera"],
@@ -20,9 +20,9 @@ const SYSTEMS: [pattern: RegExp, name: string][] = [
   [/Linux|X11/, "Linux"],
 ];
 
-/** "Chrome, Android" for a browser, "Shell" for any other program. */
+/** Return a name such as "Chrome, Android" for a browser, or "Shell" for any other client. */
 export function deviceName(client = ""): string {
-  // Translators: This is the program for the command line, in the list of devices.
+  // Translators: The name of the command-line client in the list of devices.
   if (!client.startsWith("Mozilla/")) return t("Shell");
   const [browser, system] = [BROWSERS, SYSTEMS].map((known) => known.find(([pattern]) => pattern.test(client))?.[1]);
   return [browser ?? t("Browser"), system].filter(Boolean).join(", ");

@@ -1,4 +1,7 @@
-/** Change the account's address: ask for the new one, then for a code from each. */
+/**
+ * The dialog for changing the account's email address. It asks for the new address, then for the codes sent to the
+ * current and new addresses.
+ */
 import type { JSX, TargetedInputEvent } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";

@@ -1,4 +1,4 @@
-/** What happened in the account and its drive, the newest first. */
+/** The history of the account and its files, newest first. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";

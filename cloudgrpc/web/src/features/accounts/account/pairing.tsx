@@ -1,4 +1,7 @@
-/** Keep a person without mail from being locked out: one device admits the next, and the last one asks first. */
+/**
+ * Protects users without email from being locked out: a signed-in device can sign in another, and signing out of the
+ * last device requires confirmation.
+ */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
@@ -8,10 +11,10 @@ import { ask, openDialog } from "../../../ui/dialogs.tsx";
 import { loadQrEncoder, QrCode, type Squares } from "../../../ui/qr_code.tsx";
 import { hasNoMail } from "../sign_in_link.ts";
 
-/** A browser that was not used for this long may have been replaced, or have lost its cookie. */
+/** A browser that has been inactive for this long may have been replaced or lost its cookie. */
 const IN_USE_MS = 7 * 86_400_000;
 
-/** Make a pairing code, and show it until the person closes the dialog. */
+/** Create a pairing code and show it until the user closes the dialog. */
 export async function showPairingCode(): Promise<void> {
   const email = account.value?.email ?? "";
   const { qrPath } = await loadQrEncoder();
@@ -52,7 +55,7 @@ function PairingDialog(
   );
 }
 
-/** Return whether to go on signing out. Ask first if only the operator could let the person in again. */
+/** Return whether to continue signing out. Confirm first if the user would need an admin to get back in. */
 export async function confirmIfLastDevice(): Promise<boolean> {
   if (!hasNoMail(account.value?.email)) return true;
   const { sessions = [] } = await call("AuthService/ListSessions", {});
@@ -66,7 +69,11 @@ export async function confirmIfLastDevice(): Promise<boolean> {
   });
 }
 
-/** The shell's sessions, and those without "Stay signed in", end within a day. So they do not count. */
+/**
+ * Check whether a session is another active browser.
+ *
+ * Shell sessions and sessions without "Stay signed in" expire within a day, so they don't count.
+ */
 function isOtherBrowserInUse({ isCurrent, lastUsedAt = "", expiresAt = "" }: SessionInfo): boolean {
   const now = serverNow();
   return !isCurrent && Date.parse(lastUsedAt) > now - IN_USE_MS && Date.parse(expiresAt) > now + IN_USE_MS;

@@ -1,4 +1,4 @@
-/** The person's passkeys, as a section of the account's page. */
+/** The passkeys section of the account page. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { day, when } from "../../../lib/format.ts";
@@ -16,7 +16,7 @@ import { deviceName } from "./devices.ts";
 export function Passkeys(): JSX.Element | null {
   const listed = useFresh(async () => {
     const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
-    // The list is loaded again after a removal, so the browser forgets that passkey at once.
+    // The list is reloaded after a passkey is removed, so this makes the browser forget that passkey immediately.
     signalAccepted(options);
     if (!passkeys.length && choice.peek() === "has") choose("");
     return passkeys;

@@ -1,4 +1,4 @@
-/** The question that an app opens in the browser: may this device use the drive? */
+/** The page that an app opens in the browser to ask whether the device may access the user's files. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";

@@ -1,4 +1,7 @@
-/** "Connect a device": the steps for each system. With a token in the address, an app's request to be allowed. */
+/**
+ * The "Connect a device" page, with instructions for each platform. If the URL contains a token, it shows the app's
+ * access request instead.
+ */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
@@ -19,7 +22,7 @@ interface System {
 }
 
 const DESKTOP = { "nextcloud.com": "https://nextcloud.com/install/" };
-/** In this order: Android also calls itself Linux. */
+/** Order matters: Android's user agent also contains "Linux". */
 const SYSTEMS: Record<string, System> = {
   Android: {
     agent: /Android/,

@@ -1,13 +1,13 @@
-/** What a person must know about Nextcloud's app before she relies on it on her phone. */
+/** Warnings that users should read before relying on the Nextcloud app on their phone. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import { start } from "../../../lib/session.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 
-/** `name`: of the phone or its system. */
+/** `name` is the name of the phone or its operating system. */
 export function PhoneCautions({ name }: { name: string }): JSX.Element {
-  // The app keeps the address at which it was connected, and only an address at home has plain HTTP.
+  // The app keeps using the URL it was set up with, and plain HTTP means that URL is on the home network.
   const maySkipPhotos = name.includes("Android") && !isSecureContext;
   const isApple = /iOS|iPhone|iPad/.test(name);
   return (

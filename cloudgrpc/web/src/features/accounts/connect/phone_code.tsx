@@ -1,4 +1,4 @@
-/** The QR code that signs a phone in. It holds a key, so it is only made on request. */
+/** The QR code for signing in on a phone. It contains an access key, so it's only generated on request. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -14,19 +14,20 @@ const LOOK_MS = 3000;
 interface Code {
   keyId: string;
   squares: Squares;
-  /** Opens the app on this very phone. */
+  /** A link that opens the app on the current phone. */
   link: string;
 }
 
 async function newCode(name: string): Promise<Code> {
   const { qrPath } = await loadQrEncoder();
   const { key, info } = await call("AuthService/AddAccessKey", { options: { name, forDevice: true } });
-  // The app for iOS expects this order. That for Android would read the + of an e-mail address as a space.
+  // The iOS app expects the fields in this order. We use the user ID because the Android app would read a + in an email
+  // address as a space.
   const link = `nc://login/user:${account.value?.userId}&password:${key}&server:${location.origin}`;
   return { keyId: info?.keyId ?? "", link, squares: qrPath(link) };
 }
 
-/** `name`: of the device in the account's list. */
+/** `name` is the name to show in the account's list of devices. */
 export function PhoneCode({ name }: { name: string }): JSX.Element {
   const [code, setCode] = useState<Code | undefined>(undefined);
   const [isUsed, setUsed] = useState(false);

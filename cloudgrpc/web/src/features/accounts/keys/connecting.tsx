@@ -1,4 +1,4 @@
-/** How to open the drive by WebDAV, in three steps for each system. */
+/** Three-step instructions for connecting over WebDAV on each platform. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";

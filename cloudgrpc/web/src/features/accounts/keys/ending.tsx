@@ -1,13 +1,13 @@
-/** End access keys, and offer to end the public links that they have created. */
+/** Revokes access keys, and offers to disable the public links they created. */
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitted } from "../../../ui/forms.ts";
 
-/** Return false if the person cancels. */
+/** Revoke the keys. Return false if the user cancels. */
 export async function endKeys(keys: AccessKeyInfo[]): Promise<boolean> {
-  // Counted again: a stranger's device may have created links since the list was loaded.
+  // Recount the links: someone else's device may have created more since the list was loaded.
   const { keys: all = [] } = keys.length ? await call("AuthService/ListAccessKeys", {}) : {};
   const present = all.filter(({ keyId }) => keys.some((key) => key.keyId === keyId));
   const count = present.reduce((sum, key) => sum + (key.linkCount ?? 0), 0);

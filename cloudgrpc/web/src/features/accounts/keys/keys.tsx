@@ -1,4 +1,4 @@
-/** The person's access keys, as a section of the account's page. */
+/** The access keys section of the account page. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -60,12 +60,12 @@ function NewKey({ close, reload }: { close: () => void; reload: () => unknown })
   const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100, naturalOrder: true }));
   const submit = submitted((fields) =>
     work.run(async () => {
-      // Also after a failure: if only the answer was lost, the list shows the key so that it can be ended.
+      // Reload even after a failure: if only the response was lost, the key appears in the list and can be revoked.
       const { key } = await call("AuthService/AddAccessKey", { options: optionsOf(fields) }).finally(() =>
         void reload()
       );
       close();
-      setTimeout(() => showKey(key, <Connecting />)); // once this dialog has given the focus back
+      setTimeout(() => showKey(key, <Connecting />)); // wait until this dialog has restored focus
     })
   );
   return (

@@ -1,4 +1,4 @@
-/** The list of access keys and the form for a new one. */
+/** The list of access keys and the form for creating one. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { day, when } from "../../../lib/format.ts";
@@ -44,7 +44,7 @@ function termsOf({ folder, readOnly, forBackups, until, state, byOperator }: Acc
   ].filter(Boolean).join(" · ");
 }
 
-/** The fields that `optionsOf` reads. `folders`: paths to suggest. */
+/** The form fields read by `optionsOf`. `folders` contains the paths to suggest. */
 export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element {
   const [until, setUntil] = useState("");
   const [access, setAccess] = useState("write");

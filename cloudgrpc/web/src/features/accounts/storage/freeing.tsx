@@ -1,4 +1,4 @@
-/** Free the storage that older versions and the trash use: now, or automatically. */
+/** Controls for freeing the storage used by previous versions and the trash, either now or automatically. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -41,7 +41,7 @@ export async function setAutoFree(enabled: boolean): Promise<void> {
   );
 }
 
-/** For somebody who has just connected a device, because its app does not say why the drive is full. */
+/** Shown to someone who has just connected a device, because the app won't explain why their drive is full. */
 export function AutoFreeOffer(): JSX.Element {
   return (
     <section>

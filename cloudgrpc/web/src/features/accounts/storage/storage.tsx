@@ -1,4 +1,4 @@
-/** How much storage is used, and by what. */
+/** The storage page, which shows how much storage is used and what's using it. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
@@ -30,7 +30,7 @@ const NAMES: Record<Exclude<Kind, "folder">, Message> = {
   audio: msg("Audio"),
   other: msg("Other files"),
 };
-const GAP = 0.3; // percent of the bar, between two kinds
+const GAP = 0.3; // gap between file types, in percent of the bar's width
 
 export function StoragePage(): JSX.Element {
   const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
@@ -75,7 +75,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
         ))}
       </ul>
       {kinds.length > 0 && <CleanupLink />}
-      {/* Translators: The trash and older versions follow, as parts of the used storage. */}
+      {/* Translators: Followed by the trash and previous versions, which count towards the storage used. */}
       <h2>{t("Included in this total")}</h2>
       <ul class="legend">
         <li>
@@ -102,7 +102,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
   );
 }
 
-/** Mails about a full drive lead here, to the one step that helps. */
+/** Show the one action that fixes a storage shortage. Emails about a full drive link here. */
 function WayOut(): JSX.Element | null {
   const found = warning();
   const { neededBytes, isFreeingEnough } = useShortage(0) ?? {};
@@ -143,7 +143,7 @@ function WayOut(): JSX.Element | null {
 
 type Share = [kind: Exclude<Kind, "folder">, bytes: number];
 
-/** Add up MIME types by kind, the largest first. */
+/** Sum the usage of MIME types by file kind, largest first. */
 export function byKind(usage: Usage): Share[] {
   const sums = new Map<Share[0], number>();
   for (const [mime, bytes] of Object.entries(usage.usageByType ?? {})) {

@@ -1,4 +1,6 @@
-/** The unfinished uploads that take the account's storage, also those of other people, with a way to discard each. */
+/**
+ * Lists the unfinished uploads that use the account's storage, including other people's, each with a Discard button.
+ */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -60,7 +62,7 @@ function senderOf({ senderEmail, isThroughLink }: UploadStatus): string {
   return senderEmail ? t("from {email}", { email: senderEmail }) : t("from you");
 }
 
-/** Return them with the largest first. */
+/** Return the unfinished uploads in the user's own drive, largest first. */
 async function inOwnDrive(): Promise<UploadStatus[]> {
   const found: UploadStatus[] = [];
   let pageToken = "";

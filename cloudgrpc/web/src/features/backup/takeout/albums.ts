@@ -1,7 +1,8 @@
 /**
- * Make albums of the drive from those of an export. Doing so again adds only what is missing.
+ * Recreates an export's albums in the drive. Running it again only adds what's missing.
  *
- * An album of an earlier import is recognized by its photos, because it may have got a link or another name since.
+ * An album from an earlier import is recognised by its photos, because it may have been renamed or shared by link since
+ * then.
  */
 import { call, pages } from "../../../lib/api.ts";
 import { beforeNumber, compared } from "../../../lib/free_names.ts";
@@ -9,7 +10,7 @@ import type { AlbumInfo } from "../../../lib/rpc_types.ts";
 import { allAlbums, changeMembers } from "../../links/later.ts";
 import { persistently, takeName } from "../../transfers/index.ts";
 
-// An album of another name counts as a renamed one if the two have this share of their photos in common.
+// The fraction of photos that two albums with different names must have in common to count as the same album, renamed.
 const RENAMED_SHARE = 0.75;
 
 export interface AlbumFiles {
@@ -19,19 +20,19 @@ export interface AlbumFiles {
 
 export interface AlbumFailure {
   title: string;
-  /** Without an error, nothing was added because the album has a link, whose visitors would see the new photos. */
+  /** If unset, nothing was added because the album has a link, and its visitors would see the new photos. */
   error?: unknown;
 }
 
-/** What one import knows about albums. */
+/** The album state for a single import. */
 interface Run {
   titles: Set<string>;
-  /** Each album of the drive stands for only one of the export. */
+  /** The IDs of albums already matched. Each album in the drive can match only one album in the export. */
   usedIds: Set<string>;
   membersByAlbum: Map<string, Set<string>>;
 }
 
-/** Create or complete these albums, and return those that are not complete. */
+/** Create or update the albums, and return the ones that couldn't be completed. */
 export async function makeAlbums(albums: AlbumFiles[]): Promise<AlbumFailure[]> {
   const failures: AlbumFailure[] = [];
   const titles = new Set(albums.map(({ title }) => compared(title)));
@@ -47,9 +48,9 @@ export async function makeAlbums(albums: AlbumFiles[]): Promise<AlbumFailure[]> 
   return failures;
 }
 
-/** Put the files into their album unless it has a link, and return whether it has them all. */
+/** Add the files to their album unless it has a link, and return whether it now contains them all. */
 async function fillAlbum(wanted: AlbumFiles, run: Run): Promise<boolean> {
-  // The albums are listed on each try, because the answer to an earlier creation may have been lost.
+  // List the albums on every attempt, because an earlier attempt may have created one but lost the response.
   const existing = await allAlbums();
   const album = await earlierImport(wanted, existing, run) ?? await albumByTitle(wanted.title, existing, run);
   const { albumId = "", hasLink } = album;
@@ -69,13 +70,13 @@ async function earlierImport(wanted: AlbumFiles, existing: AlbumInfo[], run: Run
   for (const album of unused.filter((one) => !run.titles.has(nameOf(one)))) {
     const { albumId = "", fileCount = 0 } = album;
     const neededCount = RENAMED_SHARE * Math.max(fileCount, fileIds.length);
-    // The sizes rule most albums out, without reading them.
+    // Comparing sizes rules out most albums without having to fetch their contents.
     if (Math.min(fileCount, fileIds.length) < neededCount) continue;
     if (await countInAlbum(albumId, fileIds, run) >= neededCount) return album;
   }
 }
 
-/** Return the album of a title, or create it. Its name gets a number if that album has a link, or is used. */
+/** Find or create the album with this title. Add a number if that album has a link or is already matched. */
 async function albumByTitle(title: string, existing: AlbumInfo[], run: Run): Promise<AlbumInfo> {
   const taken = existing.filter(({ albumId = "", hasLink }) => hasLink || run.usedIds.has(albumId));
   const name = takeName(title, new Set(taken.map(nameOf)));

@@ -1,28 +1,29 @@
 /**
- * Sort the files of an unpacked Google Takeout, by reading its JSON files.
+ * Classifies the files in an unpacked Google Takeout export by reading its JSON files.
  *
- * Google writes a folder for each year, which has every photo, and a folder for each album, which repeats its photos.
- * Beside a photo lies a side file with its date, and with `trashed` if it was deleted. An album's folder has a file
- * with the album's title. The folders are named in the person's language, so their names decide almost nothing.
+ * Google creates a folder for each year, and together these contain every photo. It also creates a folder for each
+ * album, containing duplicates of the album's photos. Next to each photo is a sidecar file with its date, plus
+ * `trashed` if the photo was deleted. Each album folder has a file with the album's title. Folder names are in the
+ * user's language, so we rely on them as little as possible.
  */
 import { isPhoto } from "../../../lib/kinds.ts";
 import type { Item } from "../kept.ts";
 import { fitsTitle, shotOf, sideNamesOf } from "./side_names.ts";
 
-// The gateway reads no larger side file either.
+// Matches the gateway's size limit for sidecar files.
 const MAX_JSON_BYTES = 1 << 20;
 // An album's file is named in the user's language, so it's recognised by having a title alone or with one of these.
 const ALBUM_FIELDS = ["albumData", "description", "access", "date", "enrichments", "sharedAlbumComments"];
-// Some exports give the folder of a year a title too, such as "Photos from 2019" or "Photos de 2019".
+// Some exports also give year folders a title, such as "Photos from 2019" or "Photos de 2019".
 const YEAR_TITLE = /^(Ph|F)otos?\s(from|de|del|von)\s\d{4}$/;
-// This folder marks its files as locked even if their side files are missing.
+// Files in this folder count as locked even if their sidecar files are missing.
 const IN_LOCKED_FOLDER = /(^|\/)(Locked\sFolder|Dossier\sverrouillé)\//i;
-// The gateway takes no larger timestamp either.
+// Matches the gateway's limit for timestamps.
 const MAX_TIMESTAMP_S = 2 ** 33;
 
-/** What a side file says about its photo. */
+/** A photo's metadata, read from its sidecar file. */
 export interface Facts {
-  /** The moment as RFC 3339, or "". */
+  /** An RFC 3339 timestamp, or "". */
   takenAt: string;
   isArchived: boolean;
   isFavourite: boolean;
@@ -36,22 +37,25 @@ export interface Album {
 }
 
 export interface Contents {
-  /** These are not trashed, and may repeat each other. Those of albums come last, so a year's copy is the first. */
+  /**
+   * The photos that aren't trashed, possibly including duplicates. Album photos come last, so the copy in a year folder
+   * comes first.
+   */
   photos: Item[];
-  /** The readable side file of each photo that has one. */
+  /** The sidecar file for each photo that has a readable one. */
   sideFiles: Map<Item, Item>;
   facts: Map<Item, Facts>;
-  /** The files of Google's Locked Folder. */
+  /** The files in Google's Locked Folder. */
   locked: Set<Item>;
   albums: Album[];
   trashed: Item[];
-  /** Side files and files of albums that cannot be read or make no sense. */
+  /** Sidecar files and album metadata files that are unreadable or invalid. */
   unreadable: Item[];
-  /** All else, also a side file whose photo is in another part of the export. */
+  /** All other files, including sidecar files whose photos are in another part of the export. */
   others: Item[];
 }
 
-/** The fields that are used of both kinds of JSON file. Older exports wrap an album's title in `albumData`. */
+/** The fields we use from sidecar and album files. Older exports nest the album's title in `albumData`. */
 interface Fields {
   photoTakenTime?: { timestamp?: unknown };
   trashed?: unknown;
@@ -84,7 +88,7 @@ export async function contentsOf(items: Item[]): Promise<Contents> {
     others: [],
   };
   for (const files of byFolder(items)) await addFolder(contents, files);
-  // Google's table of contents names every file, also the locked ones.
+  // Google's index page lists every file, including the locked ones.
   const index = contents.others.find(({ file }) => file.name === "archive_browser.html");
   if (index && contents.locked.size) contents.locked.add(index);
   const inAlbums = new Set(contents.albums.flatMap(({ photos }) => photos));
@@ -92,7 +96,7 @@ export async function contentsOf(items: Item[]): Promise<Contents> {
   return contents;
 }
 
-/** Add the files of one folder, which are given by their names. */
+/** Add one folder's files to `contents`. `files` is keyed by filename. */
 async function addFolder(contents: Contents, files: Map<string, Item>): Promise<void> {
   const others = new Set(files.values());
   const unreadable = new Set<Item>();
@@ -141,12 +145,16 @@ function factsOf({ photoTakenTime, archived, favorited, description, people }: F
   };
 }
 
-/** Half of a surrogate pair is dropped, because the gateway would refuse the whole call for it. */
+/** Return the value as text, without lone surrogates, which would make the gateway reject the whole request. */
 function textOf(value: unknown): string {
   return typeof value === "string" ? value.replace(/\p{Cs}/gu, "") : "";
 }
 
-/** Return whether a side file marks this photo as trashed. If it may belong to another photo, this one is imported. */
+/**
+ * Return whether a sidecar file marks this photo as trashed.
+ *
+ * If the sidecar file might belong to a different photo, return false so that this photo is imported.
+ */
 function isTrashed(photoName: string, { trashed, title }: Fields): boolean {
   if (trashed !== true) return false;
   return typeof title !== "string" || fitsTitle(photoName, title);
@@ -194,7 +202,7 @@ function describesAlbum(fields: Fields): boolean {
   return keys.length === 1 || keys.some((key) => ALBUM_FIELDS.includes(key));
 }
 
-/** Return an album's title, or "" for a year and for the untitled albums that Google makes of conversations. */
+/** Return an album's title, or "" for year folders and the untitled albums Google creates for conversations. */
 function titleOf(fields: Fields): string {
   const title = fields.albumData?.title ?? fields.title;
   return typeof title === "string" && !YEAR_TITLE.test(title) ? title.trim() : "";
@@ -209,13 +217,13 @@ async function fieldsOf({ file }: Item): Promise<Fields | undefined> {
   }
 }
 
-/** Return the files of each folder by their names. The order is that of the paths, whatever order the browser gave. */
+/** Group files by folder, keyed by filename. Sort them by path so that the browser's order doesn't matter. */
 function byFolder(items: Item[]): Map<string, Item>[] {
   const folders = new Map<string, Map<string, Item>>();
   for (const item of [...items].sort((one, other) => one.path < other.path ? -1 : 1)) {
     const folder = item.path.slice(0, item.path.lastIndexOf("/") + 1);
     const files = folders.get(folder) ?? new Map<string, Item>();
-    // A Mac decomposes the accents in names.
+    // macOS stores accented characters in decomposed form.
     files.set(item.file.name.normalize("NFC"), item);
     folders.set(folder, files);
   }

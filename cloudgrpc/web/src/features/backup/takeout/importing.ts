@@ -1,8 +1,9 @@
 /**
- * Import a Google Takeout: send each photo once, with its side file, and then set the marks and make the albums.
+ * Imports a Google Takeout export: uploads each photo once with its sidecar file, then applies the metadata and creates
+ * the albums.
  *
- * An import keeps no record of its own. It compares contents with the drive as a backup does, so choosing the same
- * folder again continues an interrupted import.
+ * An import doesn't save any state. Like a backup, it compares file contents with the drive, so picking the same folder
+ * again resumes an interrupted import.
  */
 import { signal } from "@preact/signals";
 import { go } from "../../../lib/router.ts";
@@ -32,10 +33,12 @@ export type Import =
 
 export const currentImport = signal<Import | undefined>(undefined);
 
-/** This uploads the given folder like any other. It is set if the folder was given for an ordinary upload. */
+/**
+ * A callback that uploads the folder as ordinary files. Only set if the user picked the folder for an ordinary upload.
+ */
 export const uploadUnchanged = signal<(() => void) | undefined>(undefined);
 
-/** Show what importing these files would do. While another import is sending, show that one instead. */
+/** Show a preview of importing these files. If another import is still uploading, show that one instead. */
 export async function planImport(given: UploadItem[], upload?: () => void): Promise<void> {
   go("/backup/takeout");
   if (currentImport.value?.step === "sending") return;
@@ -58,7 +61,7 @@ export function cancelImport(): void {
   uploadUnchanged.value = undefined;
 }
 
-/** Add to a plan the originals of which the drive has only smaller copies. The albums then get the originals. */
+/** Add to the plan the originals that the drive only has smaller copies of. Albums then use the originals. */
 export async function includeOriginals(plan: Plan): Promise<void> {
   const { contents, photos, others } = plan;
   const stop = new AbortController();
@@ -83,7 +86,7 @@ export async function startImport(plan: Plan): Promise<void> {
   }
 }
 
-/** Queue the uploads of a plan. The albums are made when each upload is done or was removed from the queue. */
+/** Queue a plan's uploads. Albums are created once every upload has finished or been removed from the queue. */
 function queueUploads(plan: Plan): void {
   const photosByPath = new Map(plan.photos.map((photo) => [pathInDrive(photo, plan.contents), photo]));
   const openPaths = new Set(plan.uploads.map(({ path }) => path));
@@ -116,12 +119,12 @@ async function planOf(given: UploadItem[], progress: (share: number) => void, si
   return { contents, photos, others, uploads: uploadsOf([...photos, ...others], contents) };
 }
 
-/** Return the uploads of the absent files, and of their side files. */
+/** Return the uploads for the absent files and their sidecar files. */
 function uploadsOf(files: Photo[], contents: Contents): Plan["uploads"] {
-  // Photos that share a side file name it under the same path, so the map keeps it once.
+  // Keyed by path, so a sidecar file shared by several photos is only uploaded once.
   const uploads = new Map<string, Plan["uploads"][number]>();
   for (const photo of having(files, "absent")) {
-    // The side file goes first: once the drive has a photo, a continued import sends nothing more for it.
+    // Upload the sidecar file first: once a photo is in the drive, a resumed import won't upload anything else for it.
     const side = sideUploadOf(photo, contents);
     if (side) uploads.set(side.path, side);
     const path = pathInDrive(photo, contents);
@@ -130,7 +133,7 @@ function uploadsOf(files: Photo[], contents: Contents): Plan["uploads"] {
   return [...uploads.values()];
 }
 
-/** Return the side file by which the gateway will date a photo. If the photo has none, a repeat of it may lend one. */
+/** Return the sidecar file that the gateway will use to date a photo, or a duplicate's if it has none. */
 function sideUploadOf(photo: Photo, contents: Contents): UploadItem | undefined {
   const { item, twins } = photo;
   const own = contents.sideFiles.get(item);
@@ -143,7 +146,7 @@ function pathInDrive(photo: Photo, contents: Contents): string {
   return `${folderFor(photo, contents)}/${photo.item.path}`;
 }
 
-/** A photo is locked if any of its repeats is. */
+/** Return a photo's destination folder. A photo counts as locked if any of its duplicates is locked. */
 function folderFor(photo: Photo, { locked }: Contents): string {
   return [photo, ...photo.twins].some(({ item }) => locked.has(item)) ? LOCKED_FOLDER : FOLDER;
 }
@@ -161,7 +164,7 @@ async function finish(plan: Plan): Promise<void> {
   currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures };
 }
 
-/** Return the albums with the files that have arrived. Locked photos are put into none. */
+/** Return the albums with the files that have been uploaded. Locked photos are never added to albums. */
 function albumsOf({ photos, contents }: Plan): AlbumFiles[] {
   const lockedIds = new Set(photos.filter(({ item }) => contents.locked.has(item)).map(({ fileId }) => fileId));
   const unlocked = photos.filter(({ fileId }) => !lockedIds.has(fileId));

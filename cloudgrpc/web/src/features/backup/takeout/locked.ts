@@ -1,4 +1,4 @@
-/** Keep the photos of Google's Locked Folder hidden, and outside the folder of photos, which a person may share. */
+/** Keeps photos from Google's Locked Folder hidden, and outside the Photos folder, which the user might share. */
 import { call, isError } from "../../../lib/api.ts";
 import { beforeNumber, freeName } from "../../../lib/free_names.ts";
 import type { FileEntry, ResolvePathRequest, ResolvePathResponse } from "../../../lib/rpc_types.ts";
@@ -9,12 +9,14 @@ import { FOLDER } from "../running.ts";
 import type { Photo } from "../survey.ts";
 import type { Contents } from "./contents.ts";
 
-// The name is not translated, so that an import in another language finds the same folder. The gateway knows it too.
+// Not translated, so that an import in another language finds the same folder. The gateway also uses this name.
 export const LOCKED_FOLDER = "Locked Folder";
 
 /**
- * Create and hide the folder for locked photos, before any is sent. Move those into it that an earlier import or a
- * backup has stored, with all their copies. Raises: ApiError.
+ * Create and hide the folder for locked photos before any of them are uploaded.
+ *
+ * Locked photos stored by an earlier import or a backup are moved into it, along with all their copies. Raises:
+ * ApiError.
  */
 export async function prepareLockedFolder(photos: Photo[], { locked, sideFiles }: Contents): Promise<void> {
   if (!locked.size) return;
@@ -32,20 +34,24 @@ export async function prepareLockedFolder(photos: Photo[], { locked, sideFiles }
   }
   if (!misplaced.size) return;
 
-  // A photo itself moves last, because a repeated import does nothing more for one that has moved.
+  // Move the photos last, because re-running an import does nothing more for a photo that has already been moved.
   for (const { albumId = "" } of await persistently(() => allAlbums())) {
     await persistently(() => changeMembers(albumId, "removedIds", [...misplaced.keys()]));
   }
   for (const copy of misplaced.values()) await persistently(() => moveWithSideFiles(copy, folderId));
 }
 
-/** A locked photo that lies where others may get it, and the paths that its side file may have. */
+/** A locked photo stored where other people might access it, and the possible paths of its sidecar file. */
 interface Misplaced {
   file: FileEntry;
   sidePaths: string[];
 }
 
-/** Hide a photo and its copies, and return those that must move. One that its owner has filed or shown again stays. */
+/**
+ * Hide a photo and its copies, and return the ones that need to be moved.
+ *
+ * A copy that the owner has filed elsewhere or unhidden stays where it is.
+ */
 async function hideCopies(fileId: string, pathInExport: string, sideName?: string): Promise<Misplaced[]> {
   const { hiddenIds = [] } = await call("FileService/ImportPhotoMarks", { photos: [{ fileId, isHidden: true }] });
   const exportFolderName = nameOf(folderOf(pathInExport));
@@ -72,7 +78,7 @@ async function move({ fileId, filename = "" }: FileEntry, targetFolderId: string
   await call("FileService/MoveFile", { fileId, targetFolderId, newName: freeName(filename, taken.keys()) });
 }
 
-/** The answer is empty if nothing is there. */
+/** Resolve a path or ID. Return an empty response if it doesn't exist. */
 async function find(request: ResolvePathRequest): Promise<ResolvePathResponse> {
   try {
     return await call("FileService/ResolvePath", request);

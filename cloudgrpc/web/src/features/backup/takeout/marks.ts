@@ -1,4 +1,4 @@
-/** Give the photos in the drive what Google knew of them. This includes those that the drive had before the import. */
+/** Applies Google's metadata to the photos in the drive, including photos that were there before the import. */
 import { call } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
 import { persistently } from "../../transfers/index.ts";
@@ -7,14 +7,14 @@ import type { Contents } from "./contents.ts";
 
 const PER_CALL = 100;
 
-/** Each repeat of a photo is sent too, because its side file may say more. Raises: ApiError. */
+/** Send the photos' metadata. Include duplicates, whose sidecar files may have more. Raises: ApiError. */
 export async function sendMarks(photos: Photo[], { facts, locked }: Contents): Promise<void> {
   const known = photos
     .filter(({ item, fileId }) => fileId && (facts.has(item) || locked.has(item)))
     .map(({ item, fileId }) => ({ ...facts.get(item), fileId, isLocked: locked.has(item) }));
 
   const marks = known.map(({ fileId, takenAt, isFavourite, isArchived, isLocked }) => {
-    // The list of favourites would show a locked photo.
+    // Don't mark a locked photo as a favourite, or it would appear in the favourites list.
     return { fileId, takenAt, isFavourite: isFavourite && !isLocked, isHidden: isArchived || isLocked };
   });
   for (const batch of inBatches(marks, PER_CALL)) {

@@ -1,8 +1,11 @@
-/** Recognize a folder from Google Takeout by its paths alone. A first visit loads this, so it stays small. */
+/**
+ * Detects a Google Takeout folder from its paths alone. This module is part of the initial page load, so keep it small.
+ */
 import { isPhoto } from "../../../lib/kinds.ts";
 import type { UploadItem } from "../../transfers/index.ts";
 
-// She may give the whole export, its folder "Google Photos" in her language, or one folder of a recent export.
+// The user may pick the whole export, its "Google Photos" folder (named in their language), or a single folder from a
+// recent export.
 const SIDE_FILE = /(Takeout\/|Google.(Ph|F)oto|\.supplemental-).*\.json$/;
 
 export function isTakeout(items: UploadItem[]): boolean {

@@ -1,13 +1,13 @@
 /**
- * Name the side files that Google Takeout may have written for a photo.
+ * Generates the names that Google Takeout may have given a photo's sidecar file.
  *
- * The gateway matches them by the same rules to date the photos, see `core/photos/takeout.py`, which explains the
- * rules. The page needs them before anything is sent. Both are tested with the cases in `side_names.json`.
+ * The gateway uses the same rules to date photos; they're explained in `core/photos/takeout.py`. The web app needs them
+ * before anything is uploaded. Both implementations are tested against the cases in `side_names.json`.
  */
 import { kindOf } from "../../../lib/kinds.ts";
 
 const SUFFIX = ".supplemental-metadata";
-// A name that Google has cut has at least this many bytes before ".json".
+// The minimum length in bytes, before ".json", of a name that Google has truncated.
 const CUT_BYTES = 45;
 // A name that Google has cut has at most this many characters before ".json".
 const MAX_CUT_LETTERS = 51;
@@ -16,7 +16,7 @@ const MAX_EDITS = 2;
 const ENDINGS_OF_STILLS = [".HEIC", ".heic", ".JPG", ".jpg"];
 
 const STEM_NUMBER_ENDING = /^(.*?)(\(\d+\))?(\.[^.]*)?$/s;
-// This matches "-edited" in "a-edited.jpg" and in "a-edited(1).jpg".
+// Matches "-edited" in "a-edited.jpg" and "a-edited(1).jpg".
 const LAST_WORD = /-([\p{L}\p{M}][\p{L}\p{M} ]*)(?=(\(\d+\))?\.\w+$)/u;
 
 const utf8 = new TextEncoder();
@@ -27,7 +27,7 @@ export interface SidecarName {
   isTruncated: boolean;
 }
 
-/** Yield the names that a photo's side file may have, the likeliest first. Names are in the form NFC. */
+/** Yield the possible names of a photo's sidecar file, most likely first. Names are in Unicode NFC form. */
 export function* sideNamesOf(name: string): Generator<SidecarName> {
   for (const [original, number] of originalsOf(name)) {
     const uncut = original + SUFFIX;
@@ -41,8 +41,10 @@ export function* sideNamesOf(name: string): Generator<SidecarName> {
 }
 
 /**
- * Return whether a side file with this `title` can be that of the photo. The title has the uncut name, so it separates
- * photos whose side files are cut to one name. Only letters and digits count, because Google replaces other characters.
+ * Return whether a sidecar file with this `title` could belong to the photo.
+ *
+ * The title contains the full filename, so it distinguishes photos whose sidecar names are truncated to the same name.
+ * Only letters and digits are compared, because Google replaces other characters.
  */
 export function fitsTitle(name: string, title: string): boolean {
   const lettersOf = (text: string) => text.normalize("NFC").replace(/[^\p{L}\p{N}]/gu, "");
@@ -56,7 +58,7 @@ export function shotOf(name: string): string {
   return stemOf(names[names.length - 1]);
 }
 
-/** Return the names after which a side file may be named, each with the number of a duplicate, such as "(1)". */
+/** Return the names that a sidecar file's name may be based on, each with a duplicate number such as "(1)". */
 function originalsOf(name: string): [string, string][] {
   return uneditedNames(name).flatMap((unedited): [string, string][] => {
     const [, stem, number = "", ending = ""] = STEM_NUMBER_ENDING.exec(unedited) ?? [];

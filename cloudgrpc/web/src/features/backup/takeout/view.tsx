@@ -1,4 +1,4 @@
-/** "Import from Google Photos": choose the export, see what importing it does, and how it went. */
+/** The "Import from Google Photos" page: choose an export, review what will be imported, and see the result. */
 import type { JSX } from "preact";
 import { errorText } from "../../../lib/errors.ts";
 import { canChooseFolder } from "../../../lib/folder_choice.ts";
@@ -183,7 +183,7 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
   );
 }
 
-/** Name each file that is not imported, or not with all that Google knew of it. */
+/** List the files that are skipped, or imported without all of their Google Photos metadata. */
 function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () => void }): JSX.Element {
   const { contents, photos, others } = plan;
   const { trashed, unreadable } = contents;
@@ -239,7 +239,7 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
   );
 }
 
-/** Count photos of the drive, of which the export may have several copies. */
+/** Count distinct photos in the drive. The export may contain several copies of the same photo. */
 function countOnce(photos: Photo[]): number {
   return new Set(photos.map(({ fileId, item }) => fileId ?? item)).size;
 }

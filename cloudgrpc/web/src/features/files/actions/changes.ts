@@ -1,4 +1,4 @@
-/** Create a folder, rename, mark as a favourite, and delete. */
+/** File actions: create a folder, rename, mark as a favourite and delete. */
 import { call } from "../../../lib/api.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { go } from "../../../lib/router.ts";
@@ -12,7 +12,7 @@ import { drive } from "../drive.ts";
 import { type Entry, withMotions } from "../entries.ts";
 import { forEach, type Outcome, report } from "./each.ts";
 
-/** Ask for a name, and create a folder in the current one. */
+/** Ask for a name, then create a folder inside the current folder. */
 export async function newFolder(): Promise<void> {
   const { folderId, path, refusal } = currentDestination();
   if (refusal) return toast(refusal);
@@ -24,11 +24,11 @@ export async function newFolder(): Promise<void> {
   if (!id) return;
   go(path);
   await refresh();
-  (document.activeElement as HTMLElement | null)?.blur(); // lets the list take the focus
+  (document.activeElement as HTMLElement | null)?.blur(); // Let the list take focus.
   selection.value = { ...NOTHING, current: id };
 }
 
-/** Raises: ApiError. */
+/** Rename a file or folder, along with its Live Photo video if it has one. Raises: ApiError. */
 export async function rename(entry: Entry, typed: string): Promise<void> {
   const name = await confirmEnding(entry, typed);
   if (name === undefined || name === entry.name) return;
@@ -52,14 +52,13 @@ export async function markFavourites(entries: Entry[], isFavourite: boolean): Pr
   await report(outcome, "");
 }
 
-/** Move to the trash. */
 export async function remove(entries: Entry[]): Promise<void> {
   const outcome = await forEach(withMotions(entries), ({ id }) => call("FileService/DeleteFile", { fileId: id }));
   hide(outcome.done);
   await reportTrashed(outcome);
 }
 
-/** Say what was moved to the trash, and offer to undo that. */
+/** Show a toast saying what was moved to the trash, with an Undo button. */
 export async function reportTrashed(outcome: Outcome): Promise<void> {
   const { done } = outcome;
   const words = done.length === 1

@@ -1,4 +1,4 @@
-/** Hand downloads to the browser, which shows their progress and resumes them. */
+/** Pass downloads to the browser, which shows their progress and can resume them. */
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
@@ -6,14 +6,14 @@ import { toast } from "../../../ui/dialogs.tsx";
 import { listing, nameOf } from "../browse/listing.ts";
 import { contentUrl, type Entry, withMotions } from "../entries.ts";
 
-const IDS_IN_ADDRESS = 100; // proxies refuse addresses of more than some kilobytes
+const IDS_IN_ADDRESS = 100; // Proxies reject URLs longer than a few kilobytes.
 
-/** Download one file as it is, and anything else as zip. */
+/** Download a single file directly, or anything else as a zip file. */
 export async function download(chosen: Entry[]): Promise<void> {
   const entries = withMotions(chosen);
   const [first] = entries;
   try {
-    // The browser would report an ended session or a deleted file only as "Failed".
+    // Check first, because the browser would report an expired session or a deleted file only as "Failed".
     await call("FileService/ResolvePath", { folderId: first.id });
   } catch (error) {
     return toast(errorText(error));
@@ -37,7 +37,7 @@ export function follow(href: string): void {
   Object.assign(document.createElement("a"), { href, download: "" }).click();
 }
 
-/** The answer goes to a hidden frame, so that the page and its uploads stay. */
+/** Submit a form into a hidden frame, so that the response doesn't unload the app and interrupt its uploads. */
 function post(action: string, fields: string[][]): void {
   const frame = Object.assign(document.createElement("iframe"), { name: `download ${Date.now()}`, hidden: true });
   const form = Object.assign(document.createElement("form"), { action, method: "post", target: frame.name });

@@ -1,4 +1,4 @@
-/** Do the same with many files, and say how it went. */
+/** Run an action on many files and report the outcome. */
 import { ApiError, isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
@@ -13,10 +13,15 @@ export interface Outcome<T = Entry> {
 }
 export type Work<T> = (entry: T) => Promise<unknown>;
 
-const AT_ONCE = 12; // a call is small, and most of its time is spent on the line
+const AT_ONCE = 12; // Requests are small, so most of their time is network latency.
 const PROGRESS_MS = 1000;
 
-/** A refusal of one entry stops no other. Without a connection or a session, the rest is not tried. */
+/**
+ * Run `work` on each entry, and collect the successes and failures.
+ *
+ * An error for one entry doesn't stop the others. If the connection or session is lost, the remaining entries fail
+ * without being attempted.
+ */
 export async function forEach<T>(entries: T[], work: Work<T>, atOnce = AT_ONCE): Promise<Outcome<T>> {
   const outcome: Outcome<T> = { done: [], failed: [] };
   const left = entries.values();
@@ -38,11 +43,11 @@ export async function forEach<T>(entries: T[], work: Work<T>, atOnce = AT_ONCE):
   return outcome;
 }
 
-/** Say what was done and why the rest was not, then read the list again. `undo` reverses one entry. */
+/** Show what succeeded and why the rest failed, then refresh the list. `undo` reverts a single entry. */
 export async function report<T>({ done, failed }: Outcome<T>, success: string, undo?: Work<T>): Promise<void> {
   const words = [
     done.length && success,
-    // Translators: {n} counts files. The reason follows.
+    // Translators: {n} is a number of files. The reason for the failure follows this text.
     failed.length && done.length + failed.length > 1 && t("{n} failed:", { n: failed.length }),
     failed.length && errorText(failed[0].error),
   ].filter(Boolean).join(" ");

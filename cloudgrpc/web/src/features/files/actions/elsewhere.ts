@@ -1,4 +1,4 @@
-/** Ask for a folder, and move or copy files there. */
+/** Ask for a destination folder, then move or copy files to it. */
 import { call } from "../../../lib/api.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { askForFolder } from "../dialogs/folders.tsx";

@@ -1,7 +1,7 @@
 /**
- * What can be done with files: one list for the menu, the selection's bar and the preview.
+ * The actions available for files, shared by the menu, the selection bar and the preview.
  *
- * A file can have fifteen actions. So each of the three shows the common ones, and keeps the others one tap further.
+ * A file can have fifteen actions, so all three show the common ones and put the rest behind an extra tap.
  */
 import { plural, t } from "../../../lib/language.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
@@ -22,25 +22,25 @@ type Later =
   & typeof import("../hiding/hiding.ts");
 
 export interface Action extends MenuItem {
-  /** On which screens it has a button in the selection's bar. */
+  /** The screen sizes on which the action has a button in the selection bar. */
   bar?: "all" | "wide";
-  /** What that button says, if `text` is too long for it. */
+  /** A shorter label for that button, if `text` is too long. */
   short?: string;
-  /** Whether a long menu shows it at once, and not behind "More options". */
+  /** Whether a long menu shows the action directly, rather than under "More options". */
   isCommon?: boolean;
 }
 
-/** A menu of up to this many actions is not split, because its first part would hardly be shorter. */
+/** Menus with up to this many actions aren't split, because that would barely shorten them. */
 const MAX_UNSPLIT_ACTIONS = 7;
 
 let sharingActions: (entries: Entry[]) => Action[] = () => [];
 
-/** Set the actions that share files and folders. */
+/** Register the function that provides the sharing actions for files and folders. */
 export function offerSharing(actions: typeof sharingActions): void {
   sharingActions = actions;
 }
 
-/** Return the ways to share entries, the usual one first. */
+/** Return the sharing actions for the entries, most common first. */
 export function sharingOf(entries: Entry[]): Action[] {
   return sharingActions(entries);
 }
@@ -69,7 +69,8 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const { place } = address.value;
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
-  const isInFolders = place !== "photos" && place !== "albums"; // there, a phone's bar needs the button for albums
+  // On phones, those pages need the space for the album button.
+  const isInFolders = place !== "photos" && place !== "albums";
   const move = () => withLater<Later>((later) => later.move(withMotions(entries)));
   const copy = () => withLater<Later>((later) => later.copy(withMotions(entries)));
   const groups: (Action | false)[][] = [
@@ -102,14 +103,14 @@ export function offeredFor(entries: Entry[]): Action[][] {
     ],
     [
       mayChange &&
-      // Translators: “Del” is the key of the keyboard.
+      // Translators: "Del" is the Delete key on the keyboard.
       { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", isCommon: true, run: () => remove(entries) },
     ],
   ];
   return groups.map((group) => group.filter((action) => !!action));
 }
 
-/** Open the menu of entries. A long one has only the common actions, and an item that opens the others. */
+/** Open the action menu for the entries. A long menu shows only the common actions and "More options". */
 export function openActions(place: Element | Point, entries: Entry[]): void {
   const groups = offeredFor(entries);
   if (groups.flat().length <= MAX_UNSPLIT_ACTIONS) return openMenuOf(place, entries, groups);
@@ -118,7 +119,7 @@ export function openActions(place: Element | Point, entries: Entry[]): void {
   openMenuOf(place, entries, [...groups.map((group) => group.filter(isCommon)), [more]]);
 }
 
-/** Open a menu of the remaining actions. `isOffered` tells which ones the caller has offered already. */
+/** Open a menu of the remaining actions. `isOffered` identifies those that the caller already shows. */
 export function openOtherActions(
   place: Element | Point,
   entries: Entry[],
@@ -128,7 +129,7 @@ export function openOtherActions(
   openMenuOf(place, entries, groups);
 }
 
-/** Open a menu under the name of one entry, or under the number of several. */
+/** Open a menu titled with the entry's name, or with the number of entries if there are several. */
 function openMenuOf(place: Element | Point, entries: Entry[], groups: MenuItem[][]): void {
   const [{ name, kind, isFolder }, n] = [entries[0], entries.length];
   const label = n > 1 ? t(plural("{n} selected", "{n} selected"), { n }) : name;
@@ -141,12 +142,12 @@ function openMenuOf(place: Element | Point, entries: Entry[], groups: MenuItem[]
   openMenu(place, label, groups, title);
 }
 
-/** Edit the name in its row, or in a dialog where no name is shown. */
+/** Start renaming inline, or in a dialog on pages that don't list file names. */
 export function beginRenaming(entry: Entry): void {
   if (["preview", "photos", "albums"].includes(address.value.place)) {
     askForName({ title: t("Rename"), button: t("Rename"), name: entry.name, use: (name) => rename(entry, name) });
     return;
   }
-  selection.value = { ...selection.value, current: entry.id }; // the current row is drawn even out of view
+  selection.value = { ...selection.value, current: entry.id }; // The current row is rendered even off screen.
   renaming.value = entry.id;
 }

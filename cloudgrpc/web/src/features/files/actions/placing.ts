@@ -1,4 +1,4 @@
-/** Put files into a folder, and ask about names that exist there. */
+/** Put files in a folder, and ask the user how to resolve name conflicts. */
 import { call, isError } from "../../../lib/api.ts";
 import { beforeNumber, compared, freeName, numbered } from "../../../lib/free_names.ts";
 import { plural, t } from "../../../lib/language.ts";
@@ -9,7 +9,9 @@ import { drive, type Existing } from "../drive.ts";
 import type { Entry } from "../entries.ts";
 import { forEach, type Outcome, report } from "./each.ts";
 
-/** `replaced`: the version of the existing file that the person agreed to replace. */
+/**
+ * Puts one entry in the destination. `replaced` is the version of the existing file that the user agreed to replace.
+ */
 export type Put = (entry: Entry, newName: string, replaced?: number) => Promise<unknown>;
 
 export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
@@ -39,7 +41,7 @@ export async function place(
   const taken = first.failed.filter(({ error }) => isError(error, "name_taken")).map(({ entry }) => entry);
   if (!taken.length) return first;
   const names = taken.map(({ name }) => name);
-  // If this fails, nothing is known, and so no version can be replaced.
+  // If this lookup fails, the existing versions are unknown, so no file can be replaced.
   const found = await drive.find(folderId, [...names, beforeNumber(names[0])]).catch(() => new Map<string, Existing>());
   const existing = (name: string) => found.get(compared(name)) ?? { id: "", isFolder: false, version: 0 };
   const choice = await askAboutNames({

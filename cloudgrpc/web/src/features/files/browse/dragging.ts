@@ -1,4 +1,4 @@
-/** Move files by dragging them onto a folder of the list or of the breadcrumbs. */
+/** Move files by dragging them onto a folder in the list or the breadcrumbs. */
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -29,7 +29,7 @@ export const dragging = {
   }),
 };
 
-/** Return the handlers for the link to a folder above. */
+/** Return the drop handlers for a breadcrumb link to an ancestor folder. */
 export function dropOnCrumb(above: Parent): ReturnType<typeof dropping> {
   return dropping("a", () => async (entries) => {
     const place = { folderId: namesIn(above.base)[1], path: `/${above.names.join("/")}` };
@@ -42,7 +42,7 @@ function moveTo(entries: Entry[], folder: { id: string; name: string }): Promise
   return withLater<typeof import("../actions/placing.ts")>((later) => later.moveTo(entries, folder));
 }
 
-/** `moveAt` returns what a drop at this place does, or nothing if the place takes none. */
+/** Return drop handlers. `moveAt` returns the action for a drop at the event's target, or undefined to reject it. */
 function dropping(selector: string, moveAt: (event: DragEvent) => ((entries: Entry[]) => Promise<void>) | undefined) {
   const accepted = (event: DragEvent) => {
     const move = dragged.length && event.dataTransfer?.types.includes(TYPE) ? moveAt(event) : undefined;

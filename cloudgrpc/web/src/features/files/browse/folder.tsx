@@ -1,4 +1,4 @@
-/** The page of a folder. */
+/** The folder page. */
 import type { JSX } from "preact";
 import { isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -26,14 +26,14 @@ type Later = typeof import("../history/history.tsx") & typeof import("../trash/r
 
 const MAX_CRUMBS = 5;
 const MAX_SHARES = 3;
-/** The places for which a phone has no tab. */
+/** The pages that don't have their own tab on phones. */
 const NEARBY = [
   { href: "/recent", icon: "clock", name: msg("Recent") },
   { href: "/favourites", icon: "star", name: msg("Favourites") },
   { href: "/trash", icon: "trash", name: msg("Trash") },
 ] as const;
 
-/** `addFiles`: what the button of an empty folder does. */
+/** Show the current folder. `addFiles` handles the "Add files" button in an empty folder. */
 export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
   const { permission, error, path, id, hasMembers, entries } = listing.value;
   return (
@@ -82,19 +82,20 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
 }
 
 /**
- * Return whether the person's top folder is shown and nothing is known to be stored. Used storage includes the trash,
- * so somebody who has just deleted everything still sees the way to it.
+ * Return whether the user is viewing their root folder and has nothing stored, as far as we know.
+ *
+ * Storage usage includes the trash, so someone who has just deleted everything still sees the link to the trash.
  */
 function isDriveUnused(): boolean {
   const { path, entries, error } = listing.value;
   return path === "/" && !entries.length && !error && !storage.value?.usedBytes;
 }
 
-/** Rewind has no button of its own, because an icon cannot say how much it changes. */
+/** Open the folder menu. Rewind is here, not on its own button, because an icon can't convey how much it changes. */
 function openFolderMenu(beside: Element): void {
   const { id, names } = listing.value;
   const rewind = () => withLater<Later>(({ showRewind }) => showRewind(id, names.at(-1)));
-  // An unused drive has no buttons for these places above its welcome, so the menu leads to them.
+  // An unused drive doesn't show buttons for these pages above the welcome message, so link to them here.
   const places = isDriveUnused() ? NEARBY : [];
   openMenu(beside, t("Folder options"), [
     places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => go(href) })),
@@ -102,7 +103,12 @@ function openFolderMenu(beside: Element): void {
   ]);
 }
 
-/** Google and photo editors put a file beside each photo, and these would fill every second row. */
+/**
+ * Show a button that reveals the folder's sidecar files.
+ *
+ * They're hidden by default because Google and photo editors save one next to each photo, which would fill every other
+ * row.
+ */
 function SideFiles(): JSX.Element | null {
   const { id, sideFileCount } = listing.value;
   if (!sideFileCount) return null;
@@ -122,7 +128,7 @@ function SideFiles(): JSX.Element | null {
 function Shares(): JSX.Element | null {
   const { shares = [], hasWaitingShares } = listing.value;
   if (!shares.length && !hasWaitingShares) return null;
-  if (!shares.length) { // a heading would seem to be that of her own files
+  if (!shares.length) { // A heading would look like it belonged to the user's own files.
     return (
       <div class="note">
         <Icon name="people" />
@@ -184,7 +190,7 @@ function Crumbs(): JSX.Element {
   );
 }
 
-/** The top folder of a new drive. */
+/** The welcome message shown in the root folder of a new drive. */
 function Welcome({ addFiles }: { addFiles: () => void }): JSX.Element {
   const quota = storage.value?.quotaBytes;
   const isFree = quota === Number(start.newAccountBytes) && !hasNoShop.value;

@@ -1,4 +1,4 @@
-/** What stands above a list: its layout, its order, and the bar of the selection. */
+/** The controls above a file list: layout, sort order and the selection bar. */
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../../lib/language.ts";
@@ -20,7 +20,7 @@ const ORDERS: [Column, isDown: boolean, Message][] = [
   ["size", false, msg("Smallest first")],
 ];
 
-/** The buttons for the order and the layout of a list. An empty list has none. */
+/** The sort and layout buttons. Hidden when the list is empty. */
 export function LayoutButtons(): JSX.Element | null {
   if (!listing.value.entries.length) return null;
   return (
@@ -61,7 +61,7 @@ function openOrders(beside: Element): void {
 }
 
 export function ColumnHeads(): JSX.Element {
-  const tabIndex = picked.value.length ? -1 : 0; // the selection's bar covers them
+  const tabIndex = picked.value.length ? -1 : 0; // The selection bar covers the column headers.
   const isAll = picked.value.length === shownIds.value.length;
   const isSortable = !isByDate(listing.value.path);
   const direction = order.value.isDown ? "descending" : "ascending";

@@ -1,4 +1,4 @@
-/** One file or folder of a list, as a row or as a picture. The list handles its clicks and keys. */
+/** A file or folder in a list, shown as a row or a tile. The list handles its clicks and key presses. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
@@ -20,7 +20,7 @@ import { renaming } from "./selection.ts";
 
 interface Props {
   entry: Entry;
-  /** Its place in the whole list, for screen readers. */
+  /** The item's position in the full list, for screen readers. */
   number: number;
   isTile: boolean;
   isPicked: boolean;
@@ -58,10 +58,10 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
     "aria-rowindex": number,
     "aria-selected": isPicked,
     tabIndex: isCurrent ? 0 : -1,
-    draggable: HAS_MOUSE && !isRenamed && isChangeable(entry), // a finger's long press selects instead
+    draggable: HAS_MOUSE && !isRenamed && isChangeable(entry), // On touch screens, a long press selects instead.
   };
   if (isTile) {
-    // An album's gallery shows such a tile without its name.
+    // An album's gallery shows photo tiles without their names.
     const isPhoto = kind !== "pdf" && hasThumbnail(entry);
     return (
       <div class={isPhoto ? "tile of-photo" : "tile"} role="row" {...row}>
@@ -131,24 +131,24 @@ function isDrawing(entry: Entry): boolean {
 }
 
 function hasThumbnail(entry: Entry): boolean {
-  // The server decodes no drawings, and a small one is its own thumbnail.
+  // The server doesn't render SVGs, so a small SVG is used as its own thumbnail.
   return isDrawing(entry) ? entry.size <= SMALL_DRAWING_BYTES : ["picture", "video", "pdf"].includes(entry.kind);
 }
 
-/** The thumbnail of a file, or else its icon. */
+/** A file's thumbnail, or its icon if there isn't one. */
 export function Look({ entry }: { entry: Entry }): JSX.Element {
   const look = useRef<HTMLSpanElement>(null);
   const isWanted = useWasInView(look) && hasThumbnail(entry);
   const thumbnail = useThumbnail(entry.id, entry.version, isWanted && !isDrawing(entry));
   const url = isWanted && isDrawing(entry) ? contentUrl(entry) : thumbnail;
   const [failed, setFailed] = useState("");
-  useLayoutEffect(() => void (isOnline.value && setFailed("")), [isOnline.value]); // the line may have been lost
+  useLayoutEffect(() => void (isOnline.value && setFailed("")), [isOnline.value]); // Retry after reconnecting.
   return (
     <span ref={look} class="look">
       <KindIcon kind={entry.kind} />
       {url && url !== failed && <img src={url} alt="" draggable={false} onError={() => setFailed(url)} />}
       {entry.isFavourite && <Star />}
-      {/* Translators: This marks a Live Photo, which has a short video. */}
+      {/* Translators: A badge on a Live Photo, which is a photo with a short video. */}
       {entry.motions && <span class="length">{t("Live")}</span>}
       {entry.kind === "video" && (
         <span class="length">
@@ -160,7 +160,11 @@ export function Look({ entry }: { entry: Entry }): JSX.Element {
   );
 }
 
-/** Enter and leaving the field rename, Escape does not. After Enter, a refused name stays to be corrected. */
+/**
+ * The inline rename field. Pressing Enter or leaving the field saves the name, and Escape cancels.
+ *
+ * If the name is rejected after Enter, the field stays open so that the user can correct it.
+ */
 function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const input = useRef<HTMLInputElement>(null);
   const tried = useRef(entry.name);
@@ -169,7 +173,7 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const end = () => {
     if (renaming.value === entry.id) renaming.value = "";
   };
-  useLayoutEffect(() => end, []); // the row may vanish while its name is edited
+  useLayoutEffect(() => end, []); // The row may disappear during editing.
   const save = async () => {
     const name = input.current?.value.trim();
     if (renaming.value !== entry.id || !name || name === tried.current || name === entry.name) return end();
@@ -187,7 +191,7 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
     event.stopPropagation();
     if (event.key === "Escape") end();
     if (event.key !== "Enter" || event.isComposing) return;
-    event.preventDefault(); // or it would also answer a question about the name
+    event.preventDefault(); // Otherwise, Enter would also submit a dialog that asks about the name.
     save();
   };
   return (

@@ -1,4 +1,4 @@
-/** What keys do in a list, which is one tab stop. */
+/** Keyboard handling for file lists. Each list is a single tab stop. */
 import { remove } from "../actions/changes.ts";
 import { beginRenaming, openActions } from "../actions/offered.tsx";
 import { isChangeable } from "../entries.ts";
@@ -7,12 +7,12 @@ import { entryAt, meantBy, open } from "./pointing.ts";
 import { moved, none, selection, toggled, typed } from "./selection.ts";
 import { selectAll } from "./timeline_reading.ts";
 
-const WORD_MS = 800; // letters that follow each other this quickly are the beginning of one name
+const WORD_MS = 800; // Letters typed within this interval form one name prefix.
 
 let letters = "";
 let typedAt = 0;
 
-/** `columns`: entries side by side. `rows`: that fit on the screen. */
+/** Handle a key press. `columns` is the number of entries per row; `rows` is how many rows fit on screen. */
 export function pressed(event: KeyboardEvent, columns: number, rows: number): void {
   const entry = entryAt(event);
   if (!entry || event.altKey) return;

@@ -1,4 +1,4 @@
-/** How this device shows lists. The browser remembers it. */
+/** List display preferences for this device, saved in the browser. */
 import { type Signal, signal } from "@preact/signals";
 import { BY_NAME, type Order } from "./sorting.ts";
 

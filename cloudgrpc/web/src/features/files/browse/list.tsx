@@ -1,4 +1,4 @@
-/** A list of files as rows or as pictures. Only what is in view is drawn. */
+/** A file list, shown as rows or tiles. Only the visible part is rendered. */
 import type { JSX, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { plural, t } from "../../../lib/language.ts";
@@ -14,7 +14,7 @@ import { pointing } from "./pointing.ts";
 import { pieces, rowsInView } from "./rows_in_view.ts";
 import { renaming, selection } from "./selection.ts";
 
-/** How far each list was scrolled, by its address. */
+/** The scroll position of each list, by URL. */
 const scrolled = new Map<string, number>();
 
 export function List({ name, empty, asTiles }: { name: string; empty: JSX.Element; asTiles?: boolean }): JSX.Element {
@@ -77,7 +77,11 @@ function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element 
   );
 }
 
-/** Follow scrolling and resizing. Sizes are measured, because they depend on the screen and on the size of text. */
+/**
+ * Track the visible rows as the window is scrolled or resized.
+ *
+ * Sizes are measured because they depend on the screen and the font size.
+ */
 function useView(body: RefObject<HTMLElement | null>, entries: number) {
   const [view, setView] = useState({ first: 0, end: 1, columns: 1, rowHeight: 0 });
   const { path } = address.peek();
@@ -86,7 +90,7 @@ function useView(body: RefObject<HTMLElement | null>, entries: number) {
       const row = body.current?.querySelector("[role=row]");
       if (!body.current || !row) return;
       const columns = getComputedStyle(body.current).gridTemplateColumns.split(" ").length;
-      // Far down in a list, rectangles lose precision. The computed height does not.
+      // Bounding rectangles lose precision far down a list, but the computed height doesn't.
       const rowHeight = parseFloat(getComputedStyle(row).height);
       const top = -body.current.getBoundingClientRect().top;
       const [first, end] = rowsInView(
@@ -114,7 +118,7 @@ function useView(body: RefObject<HTMLElement | null>, entries: number) {
   return view;
 }
 
-/** Keep the focus on the current row, unless the person is elsewhere on the page. */
+/** Keep focus on the current row, unless the user has focused another part of the page. */
 function useFocus(body: RefObject<HTMLElement | null>, id: string | undefined, isMeasured: boolean): void {
   useLayoutEffect(() => {
     const active = document.activeElement;

@@ -1,4 +1,4 @@
-/** The folder, the search or the other list that is shown, kept up to date. A preview steps through the same list. */
+/** The list being shown (a folder, search results or another list), kept up to date. Previews step through it too. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
@@ -14,51 +14,51 @@ import { comparing, ordered, sortedAgain } from "./sorting.ts";
 import { type Month, ofMonths, recounted, rewritten } from "./timeline.ts";
 
 export interface Listing extends Parent {
-  /** Its address; "" while no list is shown. */
+  /** The list's URL, or "" when no list is shown. */
   path: string;
-  /** Of the folder; "" for one's own top folder, undefined while it is unknown and for a search. */
+  /** The folder ID: "" for the user's root folder, and undefined for a search or while the ID is unknown. */
   id?: string;
   stamp?: string;
   hasMembers?: boolean;
-  /** Only for one's own top folder: the newest that others share. */
+  /** The newest items shared with the user. Only set for the user's root folder. */
   shares?: SharedFileEntry[];
   hasWaitingShares?: boolean;
-  /** How many side files of photos the folder has beside its `entries`. */
+  /** The number of photo sidecar files in the folder that are left out of `entries`. */
   sideFileCount?: number;
-  /** Only for the list of what is hidden. */
+  /** Only set for the list of hidden items. */
   hidesScreenshots?: boolean;
-  /** Sorted by name, but photos and recent files by date. */
+  /** Sorted by name, except for photos and recent files, which are sorted by date. */
   entries: Entry[];
-  /** Only for the photos, of which `entries` has just those that were needed. */
+  /** Only set for the photo timeline, where `entries` contains just the photos that have been needed so far. */
   months?: Month[];
   shared?: SharedTop;
   album?: AlbumInfo;
-  /** Whether the photos that were read differ in number from those that were counted. */
+  /** Whether the number of photos fetched differs from the earlier count. */
   isMiscounted?: boolean;
   isComplete: boolean;
   error?: unknown;
 }
 
-const REMEMBERED = 12; // lists that back and forward show at once, also without a connection
+const REMEMBERED = 12; // Cached lists load instantly on Back and Forward, even offline.
 const LOOK_MS = 3000;
 const PHOTOS_PAUSE_MS = 10_000;
-// To save mobile data, the time between two looks grows to a tenth of the time since the last touch.
+// To save mobile data, the polling interval grows to a tenth of the time since the user's last input.
 const BACKOFF = 10;
 const CHANGING_LOOK_MS = 15_000;
 const IDLE_LOOK_MS = 60_000;
 const TOUCHES = ["pointermove", "pointerdown", "keydown", "wheel", "focus", "visibilitychange"];
 
 export const listing = signal<Listing>(unread(""));
-/** The entries in the order that the person chose. */
+/** The entries in the user's chosen sort order. */
 export const shown = computed(() => {
   const { path, entries } = listing.value;
   return isByDate(path) ? entries : ordered(entries, order.value);
 });
 export const shownIds = computed(() => shown.value.map(({ id }) => id));
 export const picked = computed(() => shown.value.filter(({ id }) => selection.value.picked.has(id)));
-/** Counts how often a list was read again, which every change causes. */
+/** The number of times a list has been refreshed. Every change causes a refresh. */
 export const reads = signal(0);
-/** Counts the moments at which a view without such a list may look for changes. */
+/** A counter that increments whenever a view without a file list may poll for changes. */
 export const looks = signal(0);
 
 const remembered = new Map<string, Listing>();
@@ -70,7 +70,7 @@ const wanted = computed(() => {
   if (list.place === "search") return `/search?${list.query}`;
   if (["recent", "favourites", "hidden"].includes(list.place)) return `/${list.place}`;
   if (list.place === "photos") {
-    // A viewer that was opened from "On this day" steps through the photos of that row.
+    // A viewer opened from "On this day" steps through the photos in that row.
     if (place === "preview" && list.query.has("today")) return list.path;
     return timelineAddress(photoFilterAt(list.path), list.query.get("album") ?? "");
   }
@@ -82,7 +82,7 @@ const wanted = computed(() => {
 let isReading = false;
 let changing = 0;
 
-/** Whether the address is that of a folder, and not of a list from several. */
+/** Return whether the URL points to a folder, rather than a list of files from several folders. */
 export function isFolderList(path: string): boolean {
   const { place, parts } = parse(path);
   return !!path && (place === "files" || (place === "shared" && parts.length > 0));
@@ -92,17 +92,17 @@ export function isByDate(path: string): boolean {
   return /^\/(photos|recent|albums|hidden)/.test(path);
 }
 
-/** Return the name of a folder as people read it. */
+/** Return a folder's display name. */
 export function nameOf({ names, top, base }: Parent): string {
   return names.at(-1) ?? (top || t(base === "/files" ? "Files" : "Shared"));
 }
 
-/** Return when the server last confirmed the list. */
+/** Return when the server last confirmed that the list was up to date. */
 export function confirmedAt(): Date | undefined {
   return confirmed.get(listing.value.path);
 }
 
-/** Follow the address, and the changes that other devices make. */
+/** Keep the list in sync with the URL, and poll for changes made on other devices. */
 export function watchListing(): void {
   effect(() => {
     const path = wanted.value;
@@ -119,9 +119,9 @@ export function watchListing(): void {
       await look();
     }
     const hasChanged = reads.value !== before;
-    // Further changes are likely, so a change takes the backoff partly back.
+    // More changes are likely to follow a change, so partly reset the backoff.
     if (hasChanged) touchedAt = Math.max(touchedAt, now - CHANGING_LOOK_MS * BACKOFF);
-    // A large list that keeps changing is read less often.
+    // Refresh a large list less often if it keeps changing.
     const { entries, months } = listing.value;
     const pauseMs = months ? PHOTOS_PAUSE_MS : entries.length / 2;
     setTimeout(again, hasChanged ? LOOK_MS + pauseMs : LOOK_MS);
@@ -130,7 +130,7 @@ export function watchListing(): void {
   document.addEventListener("visibilitychange", look);
 }
 
-/** Read the list again. What is known stays until the new one is complete. */
+/** Reload the list. The old list stays visible until the new one has fully loaded. */
 export async function refresh(): Promise<void> {
   const read = reads.value = reads.peek() + 1;
   const { path, isComplete } = listing.value;
@@ -154,19 +154,23 @@ export async function refresh(): Promise<void> {
   }
 }
 
-/** Do not follow a change step by step: each look would fetch the list, and the thumbnails that move into view. */
+/**
+ * Pause polling until `change` finishes.
+ *
+ * Otherwise, each poll would fetch the partly changed list, plus any thumbnails that moved into view.
+ */
 export function withoutLooking<T>(change: Promise<T>): Promise<T> {
   changing++;
   return change.finally(() => changing--);
 }
 
-/** Take entries off the list at once, because reading a large folder again takes seconds. */
+/** Remove entries from the list immediately, because reloading a large folder takes seconds. */
 export function hide(entries: Entry[]): void {
   const gone = new Set(entries.map(({ id }) => id));
   rewrite((known) => known.filter(({ id }) => !gone.has(id)));
 }
 
-/** Show a change of the entries before the list is read again. */
+/** Update the displayed entries without waiting for the list to reload. */
 export function rewrite(change: (entries: Entry[]) => Entry[]): void {
   const { entries, months } = listing.value;
   show(months ? ofMonths(rewritten(months, change)) : { entries: change(entries) });
@@ -183,7 +187,7 @@ function open(path: string): void {
   if (remembered.size > REMEMBERED) remembered.delete([...remembered.keys()][0]);
   batch(() => {
     listing.value = remembered.get(path) ?? unread(path);
-    selection.value = { ...NOTHING, current: last.id ?? "" }; // after going up, the keyboard is on the folder it left
+    selection.value = { ...NOTHING, current: last.id ?? "" }; // After going up, focus the folder just left.
   });
   refresh();
 }
@@ -217,7 +221,8 @@ async function look(): Promise<void> {
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!path) looks.value++;
   if (!stamp) return;
-  // A photo gets its date when the server reads it, which changes no stamp. It may have left the months that were read.
+  // A photo gets its date when the server processes it, which doesn't affect the change token. The new date may move it
+  // out of the months that have been fetched.
   const hasUnread = months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread));
   if (hasUnread || isMiscounted) return refresh();
   try {
@@ -234,7 +239,7 @@ async function look(): Promise<void> {
   }
 }
 
-/** Stop looking if the person declined to sign in again. Asking at each look would send a mail each time. */
+/** Stop polling if the user declined to sign in again. Prompting on every poll would send an email each time. */
 function stopIfSignedOut(error: unknown): void {
   if (isError(error, "session_ended")) listing.value = { ...listing.value, stamp: undefined };
 }

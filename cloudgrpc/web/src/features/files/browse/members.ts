@@ -1,4 +1,7 @@
-/** Let the address of a shared folder open for everybody who may open the folder: its names mean nothing to members. */
+/**
+ * Make a shared folder's URL work for everyone with access, by adding the folder's ID. The owner's path means nothing
+ * to other members.
+ */
 import { effect } from "@preact/signals";
 import { call, isError } from "../../../lib/api.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
@@ -20,7 +23,12 @@ export function watchSharedAddresses(): void {
   });
 }
 
-/** The ID counts, not the names: a member may have an own folder of that name, and the owner may have renamed it. */
+/**
+ * Redirect to the folder with this ID.
+ *
+ * The path is ignored, because a member may have their own folder with that name, or the owner may have renamed the
+ * folder.
+ */
 async function follow(folderId: string): Promise<void> {
   const before = address.value;
   let path = `/shared/${encodeURIComponent(folderId)}`;

@@ -1,9 +1,9 @@
-/** Convert between the address of a timeline and the photos that it shows. */
+/** Convert between a timeline's URL and its photo filter. */
 import { parse } from "../../../lib/router.ts";
 import type { PhotoSearch } from "../../../lib/rpc_types.ts";
 
 export interface PhotoFilter {
-  /** A folder that somebody shares. Without it, the photos are the person's own. */
+  /** The ID of a folder shared with the user. If unset, the timeline shows the user's own photos. */
   folderId?: string;
   onlyFavourites?: boolean;
   search?: PhotoSearch;
@@ -20,7 +20,7 @@ export function photoFilterAt(path: string): PhotoFilter {
   };
 }
 
-/** With `album`, the timeline lets the person choose photos for the album of that ID. */
+/** Return a timeline's URL. If an `album` ID is given, the timeline lets the user choose photos for that album. */
 export function timelineAddress({ folderId = "", onlyFavourites, search = {} }: PhotoFilter, album = ""): string {
   const { words = "", kind = "", year = 0, month = 0, day = 0 } = search;
   const date = year || month ? `${year}-${month}-${day}` : "";

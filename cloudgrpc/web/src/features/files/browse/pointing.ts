@@ -1,4 +1,4 @@
-/** What a mouse and a finger do in a list. */
+/** Mouse and touch handling for file lists. */
 import { go } from "../../../lib/router.ts";
 import { openActions } from "../actions/offered.tsx";
 import { addressOf, type Entry } from "../entries.ts";
@@ -11,16 +11,16 @@ const LONG_PRESS_MS = 450;
 
 let timer = 0;
 let isFinger = false;
-let wasLong = false; // or the mouse has selected by dragging: the click that follows means nothing
+let wasLong = false; // Set by a long press or a mouse drag selection, so that the next click is ignored.
 
-/** Return the entry at which an event happened, unless its name is being edited there. */
+/** Return the entry that an event occurred on, unless it occurred in the rename field. */
 export function entryAt({ target }: Event): Entry | undefined {
   if (!(target instanceof Element) || target.matches(".input")) return undefined;
   const id = target.closest<HTMLElement>("[data-id]")?.dataset.id;
   return shown.value.find((entry) => entry.id === id);
 }
 
-/** Return the selection if the entry is part of it, otherwise the entry alone. */
+/** Return the whole selection if it includes the entry, or otherwise just the entry. */
 export function meantBy(entry: Entry): Entry[] {
   return selection.value.picked.has(entry.id) ? picked.value : [entry];
 }
@@ -48,7 +48,7 @@ function clicked(event: MouseEvent): void {
 }
 
 export const pointing = {
-  onClickCapture: clicked, // before a link is followed
+  onClickCapture: clicked, // Runs before a link is followed.
   onDblClick(event: MouseEvent): void {
     const entry = entryAt(event);
     if (entry && !isFinger && !(event.target as Element).closest("a, button, .pick")) open(entry);
@@ -57,7 +57,7 @@ export const pointing = {
     const entry = entryAt(event);
     if (!entry) return;
     event.preventDefault();
-    if (isFinger) return; // Android reports a long press this way, too
+    if (isFinger) return; // Android also fires this event on a long press.
     if (!selection.value.picked.has(entry.id)) selection.value = only(entry.id);
     openActions({ x: event.clientX, y: event.clientY }, picked.value);
   },
@@ -77,7 +77,7 @@ export const pointing = {
       sweep(event, entry, () => wasLong = true);
     }
   },
-  onTouchMove(): void {}, // only where a listener exists when the finger comes down can `sweep` stop the scrolling
+  onTouchMove(): void {}, // `sweep` can only block scrolling if a listener exists when the touch starts.
   onPointerUp: () => clearTimeout(timer),
-  onPointerCancel: () => clearTimeout(timer), // the finger scrolls
+  onPointerCancel: () => clearTimeout(timer), // The touch turned into a scroll.
 };

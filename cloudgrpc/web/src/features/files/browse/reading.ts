@@ -1,4 +1,4 @@
-/** Read a folder, the results of a search, or another list from the server, page by page. */
+/** Fetch a folder, search results or another list from the server, one page at a time. */
 import { call, pages } from "../../../lib/api.ts";
 import { fold } from "../../../lib/collation.ts";
 import { callOrRecall } from "../../../lib/offline.ts";
@@ -8,7 +8,7 @@ import { type Entry, entryBelow, entryOf, foundEntry, namesIn, OWN, type Parent,
 import { type PhotoFilter, photoFilterAt } from "./photo_filter.ts";
 import { type Month, unreadMonth } from "./timeline.ts";
 
-/** The shared folder whose photos a timeline shows. `top` and `depth` are as for `entryBelow`. */
+/** The shared folder whose photos a timeline shows. See `entryBelow` for `top` and `depth`. */
 export interface SharedTop {
   folderId: string;
   top: Parent;
@@ -17,7 +17,7 @@ export interface SharedTop {
 
 export interface Part {
   entries: Entry[];
-  /** With the first page of a folder, and with the photos. */
+  /** Details of the list itself, included with a folder's first page and with the photo timeline. */
   about?: Partial<
     Parent & {
       id: string;
@@ -34,14 +34,14 @@ export interface Part {
   >;
 }
 
-const FIRST_PAGE = 200; // fills a screen at once
+const FIRST_PAGE = 200; // Enough to fill the screen straight away.
 const PAGE = 2000;
 const RECENT = 100;
 
-/** The IDs of the folders whose side files the person has asked to see during this visit. */
+/** The IDs of folders where the user has chosen to show sidecar files during this visit. */
 export const foldersWithSideFiles = new Set<string | undefined>();
 
-/** Return what an address alone says about its folder. */
+/** Return the folder details that can be derived from the URL alone. */
 export function folderAt({ place, parts }: Address): Parent {
   if (place !== "shared") return { ...OWN, names: parts };
   return { base: `/shared/${parts[0]}`, names: parts.slice(1), top: "…", permission: "read" };
@@ -80,7 +80,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
       withStamp: !pageToken,
       withShares: !pageToken,
       withoutSideFiles: !foldersWithSideFiles.has(folderId),
-      naturalOrder: true, // so that the first page is the top of the list
+      naturalOrder: true, // Makes the first page match the top of the list.
     })
   );
   let sideFileCount = 0;
@@ -93,7 +93,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   }
 }
 
-/** The photos themselves are read when they come into view, see timeline_reading.ts. */
+/** Fetch the photo count for each month. timeline_reading.ts fetches the photos as they come into view. */
 async function* readMonths(filter: PhotoFilter): AsyncGenerator<Part> {
   const { folderId } = filter;
   const [{ months = [], stamp = "" }, shared] = await Promise.all([
@@ -104,7 +104,11 @@ async function* readMonths(filter: PhotoFilter): AsyncGenerator<Part> {
   yield { entries: [], about: { stamp, months: unread, ...shared && { shared } } };
 }
 
-/** The browser keeps no list of other people's photos, so that none outlasts its share. */
+/**
+ * Return the function to make photo requests with.
+ *
+ * Lists of other people's photos aren't cached in the browser, so they don't remain available after sharing stops.
+ */
 export function photoCall({ folderId }: PhotoFilter): typeof callOrRecall {
   return folderId ? call : callOrRecall;
 }
@@ -151,7 +155,7 @@ async function* readFavourites(): AsyncGenerator<Part> {
   for await (const { found = [] } of listed) yield { entries: found.map(foundEntry) };
 }
 
-/** Search one's own drive, then what others share. */
+/** Search the user's own drive, then the items shared with them. */
 async function* readResults(words: string): AsyncGenerator<Part> {
   yield* searchBelow("", words, OWN, 0);
   const shares = pages((pageToken) =>
@@ -170,11 +174,11 @@ async function* readResults(words: string): AsyncGenerator<Part> {
   }
 }
 
-/** `depth`: how many names of a result's path lead to the searched folder. */
+/** Search inside a folder. `depth` is the number of segments in a result's path that lead to that folder. */
 async function* searchBelow(folderId: string, words: string, top: Parent, depth: number): AsyncGenerator<Part> {
-  // People type brackets and question marks as parts of names. Only a star makes a pattern.
+  // Treat brackets and question marks as literal parts of the name. Only an asterisk makes the query a pattern.
   const name = words.includes("*") ? words : `*${words.replace(/[[?]/g, "[$&]")}*`;
-  // A search for side files themselves must find them, and cannot match a photo.
+  // This flag also excludes sidecar files, so turn it off when searching for them. Such a search can't match a photo.
   const withoutHiddenPhotos = !/\.json$/i.test(words);
   const results = pages((pageToken) =>
     call("FileService/SearchFiles", { folderId, name, withoutHiddenPhotos, pageToken, pageSize: 1000 })

@@ -1,21 +1,21 @@
-/** Which rows of a long list are drawn. */
+/** Work out which rows of a long list to render. */
 
 export interface View {
-  /** Where the visible part begins, in pixels from the begin of the list. */
+  /** The start of the visible area, in pixels from the top of the list. */
   top: number;
   height: number;
   rowHeight: number;
   count: number;
 }
-/** A row, or the height of all rows that are not drawn, in rows. */
+/** Either a row, or a spacer for rows that aren't rendered. The spacer's height is measured in rows. */
 export type Piece = { row: number } | { gap: number };
 export type Range = readonly [first: number, end: number];
 
-/** Up to this many entries are always drawn, so that the browser's own search finds them. */
+/** Lists with up to this many entries are rendered in full, so that the browser's find in page feature works. */
 export const FEW = 150;
 const MARGIN = .25;
 
-/** Return the rows to draw: those in view, and some above and below. `columns`: entries in a row. */
+/** Return the visible rows plus a margin above and below. `columns` is the number of entries per row. */
 export function rowsInView({ top, height, rowHeight, count }: View, columns = 1): Range {
   if (count * columns <= FEW) return [0, count];
   const first = Math.floor((top - height * MARGIN) / rowHeight);
@@ -23,7 +23,7 @@ export function rowsInView({ top, height, rowHeight, count }: View, columns = 1)
   return [Math.max(0, Math.min(first, count - 1)), Math.min(count, Math.max(end, 1))];
 }
 
-/** Return the rows of a range and the gaps around it. The row with the focus is always there. */
+/** Return the rows in a range and the spacers around them. The focused row is always included. */
 export function pieces([first, end]: Range, count: number, focused: number): Piece[] {
   const rows = [...Array(Math.max(0, end - first)).keys()].map((row) => row + first);
   if (focused >= 0 && focused < first) rows.unshift(focused);

@@ -1,4 +1,4 @@
-/** The pages of files from several folders: found ones, recent ones and favourites. */
+/** Pages that list files from several folders: search results, recent files and favourites. */
 import type { ComponentChildren, JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
@@ -9,7 +9,7 @@ import { LayoutButtons } from "./heads.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";
 
-/** `children`: what else was found. */
+/** Show the search results. `children` contains any additional results. */
 export function SearchPage({ children }: { children?: ComponentChildren }): JSX.Element {
   const nothing = (
     <Empty icon="search">

@@ -1,14 +1,14 @@
-/** Which files are selected, and where the keyboard is. */
+/** The selected files and the keyboard focus. */
 import { signal } from "@preact/signals";
 import { fold } from "../../../lib/collation.ts";
 
 export interface Selection {
   picked: ReadonlySet<string>;
-  /** The row that has the focus, from which arrows move. "" for the first. */
+  /** The ID of the focused row, which the arrow keys move from. "" means the first row. */
   current: string;
-  /** Where a range begins that shift extends. */
+  /** The start of the range that Shift extends. */
   anchor: string;
-  /** What was selected before that range, and stays selected when the range changes. */
+  /** The IDs selected before that range was started. They stay selected when the range changes. */
   before: ReadonlySet<string>;
 }
 
@@ -16,22 +16,22 @@ const NOBODY: ReadonlySet<string> = new Set();
 export const NOTHING: Selection = { picked: NOBODY, current: "", anchor: "", before: NOBODY };
 
 export const selection = signal(NOTHING);
-/** The entry whose name is being edited. */
+/** The ID of the entry being renamed. */
 export const renaming = signal("");
 
-/** Select one, and nothing else. */
+/** Return a selection containing only this entry. */
 export function only(id: string): Selection {
   return { picked: new Set([id]), current: id, anchor: id, before: NOBODY };
 }
 
-/** Select one more, or one less. */
+/** Add an entry to the selection, or remove it if it's already selected. */
 export function toggled({ picked }: Selection, id: string): Selection {
   const before = new Set(picked);
   before.delete(id);
   return { picked: picked.has(id) ? before : new Set(before).add(id), current: id, anchor: id, before };
 }
 
-/** Select from the anchor to this one, instead of the range that was selected before. */
+/** Select from the anchor to this entry, replacing the previous range. */
 export function extended(selection: Selection, order: readonly string[], id: string): Selection {
   const { anchor, before } = selection;
   const [from, to] = [order.indexOf(anchor), order.indexOf(id)];
@@ -44,7 +44,7 @@ export function all(selection: Selection, order: readonly string[]): Selection {
   return { ...selection, picked: new Set(order), before: NOBODY };
 }
 
-/** Select these too. `toggles`: if all of them are selected already, unselect them. */
+/** Add `ids` to the selection. With `toggles`, deselect them instead if they're all already selected. */
 export function withAll(selection: Selection, ids: readonly string[], toggles: boolean): Selection {
   const picked = new Set(selection.picked);
   const removes = toggles && ids.every((id) => picked.has(id));
@@ -52,12 +52,12 @@ export function withAll(selection: Selection, ids: readonly string[], toggles: b
   return { ...selection, picked, before: picked };
 }
 
-/** Select nothing, and stay where the keyboard is. */
+/** Clear the selection, but keep the keyboard focus where it is. */
 export function none({ current }: Selection): Selection {
   return { ...NOTHING, current, anchor: current };
 }
 
-/** Move the focus by some rows, or to an end by Infinity. */
+/** Move the focus by `steps` entries. Pass Infinity or -Infinity to jump to the end or start. */
 export function moved(selection: Selection, order: readonly string[], steps: number, extends_ = false): Selection {
   const at = order.indexOf(selection.current);
   const current = order[Math.max(0, Math.min(order.length - 1, at < 0 ? 0 : at + steps))] ?? "";
@@ -65,7 +65,11 @@ export function moved(selection: Selection, order: readonly string[], steps: num
   return { picked: selection.picked, current, anchor: current, before: selection.picked };
 }
 
-/** Forget what is gone. The focus goes to the next one that is left. `order`: with those that are gone. */
+/**
+ * Drop removed entries from the selection. If the focused entry was removed, focus the next remaining one.
+ *
+ * `order` must still include the removed entries.
+ */
 export function without(selection: Selection, order: readonly string[], gone: ReadonlySet<string>): Selection {
   const { picked, current } = selection;
   const left = new Set([...picked].filter((id) => !gone.has(id)));
@@ -75,7 +79,7 @@ export function without(selection: Selection, order: readonly string[], gone: Re
   return { picked: left, current: next, anchor: next, before: left };
 }
 
-/** Return the next one whose name begins with what was typed, beginning at the current one. */
+/** Return the ID of the next entry whose name starts with the typed letters, searching from the focused entry. */
 export function typed(
   { current }: Selection,
   entries: readonly { id: string; name: string }[],
@@ -83,7 +87,7 @@ export function typed(
 ): string | undefined {
   const at = Math.max(0, entries.findIndex(({ id }) => id === current));
   const wanted = fold(letters);
-  // A single letter goes on to the next name, more letters may still mean the current one.
+  // A single letter moves on to the next name, but a longer prefix may still match the current one.
   const from = letters.length > 1 ? at : at + 1;
   const following = [...entries.slice(from), ...entries.slice(0, from)];
   return following.find(({ name }) => fold(name.slice(0, 2 * letters.length)).startsWith(wanted))?.id;

@@ -1,4 +1,4 @@
-/** The order of files and folders in a list. */
+/** Sorting for lists of files and folders. */
 import { naturalOrder } from "../../../lib/collation.ts";
 import type { Entry } from "../entries.ts";
 
@@ -11,12 +11,12 @@ export type Compare = (one: Entry, other: Entry) => number;
 
 export const BY_NAME: Order = { column: "name", isDown: false };
 
-/** Return the order after a click on the head of a column: its usual direction, then the other one. */
+/** Return the sort order after a click on a column header: the default direction first, then the reverse. */
 export function clicked(order: Order, column: Column): Order {
   return { column, isDown: order.column === column ? !order.isDown : column !== "name" };
 }
 
-/** Folders first, then by name as people expect it: "é" beside "e", 2 before 10. */
+/** Return a comparator that puts folders first, then sorts names naturally: "é" next to "e", 2 before 10. */
 export function comparing(): Compare {
   const compare = naturalOrder();
   return (one, other) =>
@@ -24,8 +24,9 @@ export function comparing(): Compare {
 }
 
 /**
- * Return new entries in the order of `compare`. `known` is in this order already. Only what is new or has another name
- * is compared, because comparing 10,000 names takes long enough to be noticed.
+ * Sort `fresh` by `compare`, reusing the order of `known`, which is already sorted.
+ *
+ * Only new and renamed entries are sorted, because comparing 10,000 names causes a noticeable delay.
  */
 export function sortedAgain(known: Entry[], fresh: Entry[], compare: Compare): Entry[] {
   const left = new Map(fresh.map((entry) => [entry.id, entry]));
@@ -51,7 +52,7 @@ export function merged(one: Entry[], other: Entry[], compare: Compare): Entry[] 
   return [...all, ...one.slice(left), ...other.slice(right)];
 }
 
-/** Return entries, which are sorted by name, in another order. Folders stay first. */
+/** Return name-sorted entries in the requested order, keeping folders first. */
 export function ordered(byName: Entry[], { column, isDown }: Order): Entry[] {
   const begin = byName.findIndex((entry) => !entry.isFolder);
   const files = begin < 0 ? [] : byName.slice(begin);

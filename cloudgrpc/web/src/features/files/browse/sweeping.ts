@@ -1,13 +1,17 @@
-/** Select by dragging a finger or the mouse over a list. Near the screen's edges the list scrolls on. */
+/** Select by dragging a finger or the mouse across a list. The list auto-scrolls near the edges of the screen. */
 import type { Entry } from "../entries.ts";
 import { shown } from "./listing.ts";
 import { selection, toggled } from "./selection.ts";
 import { extendTo } from "./timeline_reading.ts";
 
-const EDGE_PX = 110; // includes the bars above and below the list
-const PX_PER_FRAME = .25; // for each pixel within the edge
+const EDGE_PX = 110; // Includes the bars above and below the list.
+const PX_PER_FRAME = .25; // Scroll speed for each pixel that the pointer is inside the edge zone.
 
-/** Select from `first` to what is under the pointer until that is lifted. `began`: called when it has left `first`. */
+/**
+ * Select from `first` to the entry under the pointer, until the pointer is released.
+ *
+ * `began` is called when the pointer first moves from `first` to another entry.
+ */
 export function sweep(down: PointerEvent, first: Entry, began = () => {}): void {
   const stop = new AbortController();
   const options = { signal: stop.signal, passive: false };
@@ -37,7 +41,7 @@ export function sweep(down: PointerEvent, first: Entry, began = () => {}): void 
     ({ clientX: x, clientY: y } = (event as TouchEvent).touches?.[0] ?? event as MouseEvent);
     follow();
   };
-  // A touch reports to its first element even after that has scrolled out of the list.
+  // Touch events keep firing on the element where the touch started, even after it has scrolled out of the list.
   const isFinger = down.pointerType === "touch";
   const source = isFinger ? down.target! : window;
   source.addEventListener(isFinger ? "touchmove" : "pointermove", move, options);

@@ -1,26 +1,26 @@
-/** The photos by month, the newest first. The number of each month's photos is known long before the photos are. */
+/** Photos grouped by month, newest first. Each month's photo count is known long before its photos are loaded. */
 import type { Entry } from "../entries.ts";
 
 export interface Month {
-  /** "2024-03" */
+  /** The year and month, such as "2024-03". */
   key: string;
   count: number;
-  /** Its first photos. */
+  /** The photos loaded so far, from the top of the month. */
   entries: Entry[];
-  /** How many of these were read since the photos were counted. The others stay until they are read again. */
+  /** The number of `entries` fetched since the photos were last counted. The rest are kept until they're refetched. */
   fresh: number;
-  /** The page token after the fresh ones. */
+  /** The page token for the photos after the fresh ones. */
   token: string;
 }
 
-/** Photos by their places, where 0 is the first one of `month`. They may reach into the months around it. */
+/** A range of photos by index, where 0 is the first photo in `month`. It may extend into neighbouring months. */
 export interface Range {
   month: string;
   from: number;
   to: number;
 }
 
-/** One request: the photos of the months from `newest` to `oldest`. */
+/** A request for the photos in the months from `newest` to `oldest`. */
 export interface Read {
   newest: string;
   oldest: string;
@@ -28,14 +28,14 @@ export interface Read {
   pageSize: number;
 }
 
-const AHEAD = 60; // photos that a request brings beyond those that are needed
+const AHEAD = 60; // Extra photos to fetch beyond those needed.
 const MAX_PAGE = 1000;
 
 export function unreadMonth(key: string, count: number): Month {
   return { key, count, entries: [], fresh: 0, token: "" };
 }
 
-/** "2024-03-15" */
+/** Return the day a photo was taken, such as "2024-03-15". */
 export function dayOf({ media }: Entry): string {
   return media?.takenAt.slice(0, 10) ?? "";
 }
@@ -44,7 +44,7 @@ export function monthOf(entry: Entry): string {
   return dayOf(entry).slice(0, 7);
 }
 
-/** Return the fields of ListPhotos for the months from `newest` to `oldest`. */
+/** Return the ListPhotos request fields that cover the months from `newest` to `oldest`. */
 export function spanOf(newest: string, oldest = newest): { since: string; before: string } {
   const end = new Date(`${newest}-01T00:00:00Z`);
   end.setUTCMonth(end.getUTCMonth() + 1);
@@ -59,18 +59,18 @@ export function countOf(months: Month[]): number {
   return startOf(months, "");
 }
 
-/** Return how many photos are newer than a month. */
+/** Return the number of photos that are newer than the given month. */
 export function startOf(months: Month[], key: string): number {
   return months.reduce((sum, month) => sum + (month.key > key ? month.count : 0), 0);
 }
 
-/** Return the place of a photo among all, also those that are not read. */
+/** Return a photo's index in the whole timeline, including photos that haven't been loaded. */
 export function placeOf(months: Month[], entry: Entry): number {
   const key = monthOf(entry);
   return startOf(months, key) + (months.find((month) => month.key === key)?.entries.indexOf(entry) ?? 0);
 }
 
-/** Return newly counted months with the photos that are known of them. */
+/** Return the newly counted months, keeping the photos already loaded for each. */
 export function recounted(known: Month[], counted: Month[]): Month[] {
   const photos = new Map(known.map(({ key, entries }) => [key, entries]));
   return counted.map(({ key, count }) => {
@@ -79,7 +79,7 @@ export function recounted(known: Month[], counted: Month[]): Month[] {
   });
 }
 
-/** Return the months after a change that alters or removes photos. */
+/** Apply a change that modifies or removes photos, and return the updated months. */
 export function rewritten(months: Month[], change: (entries: Entry[]) => Entry[]): Month[] {
   return months.map((month) => {
     const entries = change(month.entries);
@@ -88,7 +88,7 @@ export function rewritten(months: Month[], change: (entries: Entry[]) => Entry[]
   }).filter(({ count }) => count);
 }
 
-/** Return the next request for a range, or undefined if all of it is fresh. */
+/** Return the next request needed to load a range, or undefined if the whole range is up to date. */
 export function nextRead(months: Month[], range: Range): Read | undefined {
   let start = -startOf(months, range.month);
   for (const [at, { key, count, fresh, token }] of months.entries()) {
@@ -101,7 +101,7 @@ export function nextRead(months: Month[], range: Range): Read | undefined {
   }
 }
 
-/** Return the months with the answer to a request. It corrects the counts, which may be older. */
+/** Merge a response into the months, and correct their counts, which may be out of date. */
 export function withPage(months: Month[], read: Read, found: Entry[], token: string): Month[] {
   const ids = new Set(found.map(({ id }) => id));
   const all = new Map(

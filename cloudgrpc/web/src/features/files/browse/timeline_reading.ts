@@ -1,4 +1,4 @@
-/** Read the photos that are in view, and those that a selection takes. Other lists are always read whole. */
+/** Load timeline photos as they come into view or are selected. Other lists are always loaded in full. */
 import { errorText } from "../../../lib/errors.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { type Entry, entryBelow, OWN } from "../entries.ts";
@@ -11,28 +11,28 @@ import { countOf, dayOf, monthOf, nextRead, ofMonths, placeOf, type Range, spanO
 let last: Promise<unknown> = Promise.resolve();
 let inView: Range | undefined;
 
-/** Read what is in view now, instead of what was in view before. */
+/** Load the range that's now in view, replacing any pending load for the previous range. */
 export function want(range: Range): void {
   inView = range;
-  load(() => inView === range && range).catch(() => {}); // the next scroll, or the return of the line, tries again
+  load(() => inView === range && range).catch(() => {}); // Retried on the next scroll or on reconnecting.
 }
 
 export function selectAll(): Promise<void> {
   return select(() => ({ month: "9999", from: 0, to: Infinity }), () => all(selection.value, shownIds.value));
 }
 
-/** Select all photos of a month, or none of them if all are selected. */
+/** Select all photos in a month, or deselect them if they're all already selected. */
 export function selectMonth(key: string): Promise<void> {
   return selectWhere([key], (entry) => monthOf(entry) === key, true);
 }
 
-/** Select all photos of the days of these. `toggles`: none of them if all are selected. */
+/** Select all photos from the same days as `entries`. With `toggles`, deselect them if they're all selected. */
 export function selectDays(entries: Entry[], toggles = false): Promise<void> {
   const days = new Set(entries.map(dayOf));
   return selectWhere([...new Set(entries.map(monthOf))], (entry) => days.has(dayOf(entry)), toggles);
 }
 
-/** Select from the anchor to this entry, also what lies unread between them. */
+/** Select from the anchor to this entry, including any photos in between that haven't been loaded yet. */
 export function extendTo(entry: Entry): void {
   const { months, entries } = listing.value;
   const anchor = entries.find(({ id }) => id === selection.value.anchor);
@@ -62,7 +62,11 @@ async function select(needed: () => Range | false, selected: () => typeof select
   }
 }
 
-/** Read until the range that `needed` returns is fresh. Requests follow each other, so none is made twice. */
+/**
+ * Fetch photos until the range returned by `needed` is up to date.
+ *
+ * Requests run one at a time, so that none is made twice.
+ */
 function load(needed: () => Range | false): Promise<void> {
   const loading = last.then(async () => {
     while (true) {
@@ -77,7 +81,7 @@ function load(needed: () => Range | false): Promise<void> {
         pageToken: read.pageToken,
         pageSize: read.pageSize,
       });
-      // After a change, the answer may be older than what is shown.
+      // If the list changed during the request, the response may be older than what's shown.
       if (counted !== reads.value || months !== listing.value.months) continue;
       const entries = found.map((one) => entryBelow(one, shared?.top ?? OWN, shared?.depth ?? 0));
       const corrected = withPage(months, read, entries, nextPageToken);

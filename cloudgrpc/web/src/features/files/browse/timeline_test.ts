@@ -26,7 +26,7 @@ function counted(photos: Entry[]): Month[] {
   return [...new Set(keys)].map((key) => unreadMonth(key, keys.filter((one) => one === key).length));
 }
 
-/** Answer requests as ListPhotos does until the range is fresh. */
+/** Simulate ListPhotos responses until the range is fully loaded. */
 function read(months: Month[], range: Range, photos: Entry[]): Month[] {
   for (let next, left = 20; (next = nextRead(months, range)); left--) {
     if (!left) throw new Error("The requests do not end.");

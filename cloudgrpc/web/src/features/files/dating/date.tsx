@@ -1,4 +1,4 @@
-/** Correct the date of photos. */
+/** The dialog for changing the date of photos. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -14,7 +14,7 @@ export function changeDate(entries: Entry[]): Promise<unknown> {
   return openDialog((close) => <DateForm entries={entries} close={() => close()} />);
 }
 
-/** `takenAt`: "" for the date that the server finds itself. */
+/** Set a photo's date. An empty `takenAt` restores the date that the server detects. */
 function setDate({ id }: Entry, takenAt = ""): Promise<unknown> {
   return call("FileService/SetPhotoDate", { fileId: id, takenAt: takenAt && `${takenAt}Z` });
 }
@@ -31,7 +31,7 @@ function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): 
   const work = useWork();
   const [isShifting, setShifting] = useState(true);
   const dates = entries.map(({ media }) => media!.takenAt).sort();
-  // The form shows the earliest photo, without its seconds.
+  // The form shows the earliest photo's date and time, without seconds.
   const [day, time] = dates[0].slice(0, 16).split("T");
   const spansDays = dates.some((date) => !date.startsWith(day));
   const save = (dateOf: (entry: Entry) => string) =>

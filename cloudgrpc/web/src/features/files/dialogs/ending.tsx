@@ -1,11 +1,11 @@
-/** Warn before a new name drops or changes a file's ending. */
+/** Warn before a rename removes or changes a file extension. */
 import { t } from "../../../lib/language.ts";
 import { endingOf } from "../../../lib/name_parts.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitted } from "../../../ui/forms.ts";
 import type { Entry } from "../entries.ts";
 
-/** Return the name to use, or undefined after Escape. */
+/** Confirm a change of file extension. Return the name to use, or undefined if the user presses Escape. */
 export async function confirmEnding(entry: Entry, name: string): Promise<string | undefined> {
   const ending = entry.isFolder ? "" : endingOf(entry.name);
   if (name.toLowerCase().endsWith(ending.toLowerCase())) return name;

@@ -1,4 +1,4 @@
-/** Ask for the folder to move or copy into. */
+/** Ask for the destination folder of a move or copy. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, pages } from "../../../lib/api.ts";
@@ -17,7 +17,7 @@ export interface Destination {
   name: string;
 }
 interface Opened extends Destination {
-  /** Above a shared folder come one's own files. */
+  /** The parent folder. Going up from a shared folder leads to the user's own files. */
   above?: Destination;
   folders: Entry[];
 }
@@ -28,7 +28,7 @@ interface Props {
   close: (folder?: Destination) => void;
 }
 
-/** Begin in the folder of `entries`, and do not offer these themselves. */
+/** Open the folder picker in the folder containing `entries`. The entries themselves can't be chosen. */
 export function askForFolder(title: string, button: string, entries: Entry[]): Promise<Destination | undefined> {
   return openDialog<Destination>((close) => <Chooser title={title} button={button} entries={entries} close={close} />);
 }
@@ -54,7 +54,7 @@ export async function foldersIn(folderId: string): Promise<Entry[]> {
     const page of pages((pageToken) => call("FileService/ListFiles", { folderId, pageToken, pageSize: 200 }))
   ) {
     found.push(...(page.folders ?? []).map((folder) => entryOf(folder, OWN)));
-    if (page.files) break; // all folders come before the first file
+    if (page.files) break; // Folders are always listed before files.
   }
   return found.sort(comparing());
 }

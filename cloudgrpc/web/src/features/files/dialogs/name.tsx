@@ -10,16 +10,16 @@ interface Question<T> {
   title: string;
   button: string;
   name?: string;
-  /** If this fails, the dialog stays and says why. */
+  /** Called with the entered name. If it fails, the dialog stays open and shows the error. */
   use: (name: string) => Promise<T>;
 }
 
-/** Return what `use` returned, or undefined after "Cancel". */
+/** Ask for a name, and return the result of `use`, or undefined if the user cancels. */
 export function askForName<T>(question: Question<T>): Promise<T | undefined> {
   return openDialog<T>((close) => <NameForm {...question} close={close} />);
 }
 
-/** Select a name without its ending, so that typing keeps the ending. */
+/** Select the name without its file extension, so that typing keeps the extension. */
 export function selectStem(input: HTMLInputElement | null, isFolder = false): void {
   const dot = input?.value.lastIndexOf(".") ?? 0;
   input?.focus();

@@ -1,4 +1,4 @@
-/** Ask what to do with files whose names exist in the folder that they go to. */
+/** Ask how to handle files whose names already exist in the destination folder. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { moment } from "../../../lib/format.ts";
@@ -13,32 +13,32 @@ import type { Existing } from "../drive.ts";
 export type NameChoice = "version" | "both" | "skip";
 
 export interface TakenNames {
-  /** What exists, by name or path. */
+  /** The existing items, by name or path. */
   taken: Map<string, Existing>;
-  /** The name that the first of them gets if both are kept. */
+  /** The name that the first conflicting file will get if the user keeps both. */
   freeName: string;
-  /** How many files there are, with those whose names are free. */
+  /** The total number of files, including those without a conflict. */
   all: number;
-  /** What the main button says, such as "Upload". */
+  /** The label of the main button, such as "Upload". */
   button: string;
-  /** What can be done. The first one is preselected. */
+  /** The available options. The first is selected by default. */
   choices?: NameChoice[];
-  /** What happens to the others if these are skipped. */
+  /** A hint explaining what happens to the other files if the conflicting ones are skipped. */
   skipHint?: string;
 }
 
-/** What was chosen for all, and for each name that is to be treated in another way. */
+/** The choice for all conflicts, plus any overrides for individual names. */
 export interface NameChoices {
   all: NameChoice;
   each: Map<string, NameChoice>;
 }
 
-/** Return what the person chose for all of them, or undefined after "Cancel". */
+/** Ask for one choice that applies to all conflicts. Return undefined if the user cancels. */
 export async function askAboutNames(names: TakenNames): Promise<NameChoice | undefined> {
   return (await openDialog<NameChoices>((close) => <Names {...names} close={close} />))?.all;
 }
 
-/** Do the same, but let the person choose for each name, too. */
+/** Like `askAboutNames`, but also let the user choose for each name individually. */
 export function askAboutEachName(names: TakenNames): Promise<NameChoices | undefined> {
   return openDialog<NameChoices>((close) => <Names {...names} hasEach close={close} />);
 }
@@ -131,7 +131,7 @@ function Author({ of }: { of: Existing }): JSX.Element | null {
   return isByOther(of) ? <Warning lines={[lastChange(of)]} /> : <p class="hint">{lastChange(of)}</p>;
 }
 
-/** Name the latest work of other people, which nobody would look for under "Which ones?". */
+/** Warn about other people's latest changes, because no one would look for them under "Which ones?". */
 function ByOthers({ taken }: { taken: Map<string, Existing> }): JSX.Element | null {
   const at = ({ storedAt = "" }: Existing) => Date.parse(storedAt);
   const others = [...taken].filter(([, one]) => isByOther(one)).sort(([, a], [, b]) => at(b) - at(a));

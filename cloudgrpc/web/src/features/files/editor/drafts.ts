@@ -1,4 +1,4 @@
-/** The text that a person edits: read from a file, kept by the browser until it is saved, and saved. */
+/** Text editor drafts: loading them from files, storing them in the browser while unsaved, and saving them. */
 import { bodyOf, bytesAt, call, isError, send } from "../../../lib/api.ts";
 import { inDrafts } from "../../../lib/database.ts";
 import { numbered } from "../../../lib/free_names.ts";
@@ -11,12 +11,12 @@ export interface Draft {
   key: string;
   name: string;
   mime: string;
-  /** The version that the person began with, and its text. */
+  /** The version that the user started editing, and its text. */
   version: number;
   saved: string;
   text: string;
   form: TextForm;
-  /** The texts of saves that got no answer. One of them may have arrived. */
+  /** The text of each save request that got no response. One of them may have reached the server. */
   unanswered: string[];
 }
 
@@ -25,7 +25,7 @@ export type Refusal = "read-only" | "large" | "no text" | "encoding";
 const MAX_UNANSWERED = 5;
 const MAX_COPIES = 100;
 
-/** Return the draft that this browser has of a file, or else a new one. Raises: ApiError. */
+/** Return this browser's stored draft for a file, or start a new one. Raises: ApiError. */
 export async function openDraft(fileId: string): Promise<Draft | Refusal> {
   const kept = await keptDraft(fileId);
   if (kept) return kept;
@@ -48,25 +48,26 @@ export function isUnsaved({ text, saved, unanswered }: Draft): boolean {
   return text !== saved || unanswered.length > 0;
 }
 
-/** Keep a draft while it has changes. Returns false if this browser cannot. */
+/** Store a draft if it has unsaved changes, or delete it otherwise. Return false if the browser can't store it. */
 export async function keepDraft(draft: Draft): Promise<boolean> {
   if (isUnsaved(draft)) return !!await inDrafts("readwrite", (store) => store.put(draft));
   await inDrafts("readwrite", (store) => store.delete(draft.key));
   return true;
 }
 
-/** Return the draft as it must be kept before its text is sent. */
+/** Return the draft with its text added to `unanswered`. Store the result before sending the text. */
 export function aboutToSend(draft: Draft): Draft {
   return { ...draft, unanswered: [...new Set([...draft.unanswered, draft.text])].slice(-MAX_UNANSWERED) };
 }
 
 /**
- * Save the text as the version after `draft.version`, and return the new number. If somebody has changed the text
- * meanwhile, save nothing and return the file as it is now. Raises: ApiError.
+ * Save the text as the version after `draft.version`, and return the new version number.
+ *
+ * If someone has changed the text in the meantime, save nothing and return the file's current entry. Raises: ApiError.
  */
 export async function saveVersion(draft: Draft): Promise<number | Entry> {
   try {
-    // With a file in the place of the folder, the upload finds it even after a rename or a move.
+    // Passing the file's ID as the parent lets the upload find the file even if it has been renamed or moved.
     return (await put(draft.key, draft.name, draft.version, bytesOf(draft), draft.mime)).version;
   } catch (error) {
     if (!isError(error, "version_moved")) throw error;
@@ -77,7 +78,7 @@ export async function saveVersion(draft: Draft): Promise<number | Entry> {
   return isOwn && now.version !== draft.version ? saveVersion({ ...draft, version: now.version }) : now;
 }
 
-/** Save the text as a new file under a free name, and return that file. Raises: ApiError. */
+/** Save the text as a new file with an unused name, and return that file. Raises: ApiError. */
 export async function saveCopy(draft: Draft, folderId: string): Promise<Entry> {
   for (let number = 1;; number++) {
     try {
@@ -94,13 +95,13 @@ export async function createEmpty(folderId: string, name: string): Promise<strin
   return (await put(folderId, name, 0, new Uint8Array(), "")).fileId;
 }
 
-/** Whether a new file was refused because its name exists. */
+/** Return whether a new file was rejected because its name already exists. */
 export function isTaken(error: unknown): boolean {
   return isError(error, "version_moved") || isError(error, "name_taken");
 }
 
 function bytesOf({ text, form }: Draft): Uint8Array<ArrayBuffer> {
-  return encode(text, form)!; // the editor has checked the letters
+  return encode(text, form)!; // The editor has already checked that every character can be encoded.
 }
 
 async function present(fileId: string): Promise<Entry> {

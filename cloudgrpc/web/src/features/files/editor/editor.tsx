@@ -1,4 +1,4 @@
-/** The page that edits a text file. */
+/** The text editor page. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { errorText } from "../../../lib/errors.ts";
@@ -50,7 +50,7 @@ export function EditorPage(): JSX.Element {
   );
 }
 
-/** Return the draft, how to change it, and whether the browser keeps it. */
+/** Return the draft, a function to update it, and whether the browser was able to store it. */
 function useDraft(opened: Draft) {
   const newest = useRef(opened);
   const [, setShown] = useState(opened);
@@ -77,7 +77,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
       refreshStorage().catch(() => {});
       const done = { saved: sent.text, unanswered: [], form: { ...newest.current.form, isMixed: false } };
       if (typeof outcome === "number") return change({ ...done, version: outcome });
-      // The person may have typed on meanwhile.
+      // The user may have kept typing during the save.
       await keepDraft({ ...newest.current, ...done, key: outcome.id, name: outcome.name, version: outcome.version });
       await change({ text: sent.saved, unanswered: [] });
       toast(t("Your text was saved as “{name}”.", { name: outcome.name }));

@@ -1,4 +1,4 @@
-/** Make a new text file, and open it in the editor. */
+/** Create a text file and open it in the editor. */
 import { ApiError } from "../../../lib/api.ts";
 import { kindOf } from "../../../lib/kinds.ts";
 import { t } from "../../../lib/language.ts";

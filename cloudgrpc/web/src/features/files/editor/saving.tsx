@@ -1,4 +1,4 @@
-/** Save a draft, and ask the person wherever something could be lost. */
+/** Save a draft, asking the user first whenever data could be lost. */
 import { call, isError } from "../../../lib/api.ts";
 import { moment } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
@@ -8,9 +8,9 @@ import { encode } from "../preview/text.ts";
 import { aboutToSend, type Draft, saveCopy, saveVersion } from "./drafts.ts";
 
 /**
- * Return the number of the saved version, the new file that has the text, or undefined after "Cancel".
+ * Save a draft. Return the saved version number, the new file if saved as a copy, or undefined if cancelled.
  *
- * `note`: keeps what must be known of the draft from now on. Raises: ApiError.
+ * `note` is called to store changes to the draft that must be remembered. Raises: ApiError.
  */
 export async function save(
   given: Draft,
@@ -38,7 +38,7 @@ export async function save(
   }
 }
 
-/** Return the file's own form, or UTF-8 if the text needs it and the person agrees. */
+/** Return the file's current text format, or UTF-8 if the text requires it and the user agrees. */
 async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined> {
   if (encode(text, form)) return form;
   const letter = [...new Set(text)].find((one) => !encode(one, form)) ?? "";
@@ -53,7 +53,7 @@ async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined
     ),
     button: t("Save as UTF-8"),
   });
-  // Without the mark, Excel and old Notepads would go on reading the old encoding.
+  // Without a byte order mark, Excel and older versions of Notepad would still assume the old encoding.
   return isAgreed ? { ...form, encoding: "utf-8", hasMark: true } : undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Hide photos and folders from Photos, and show them again. */
+/** Hide photos and folders from Photos, or unhide them. */
 import { call } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
 import { t } from "../../../lib/language.ts";
@@ -9,7 +9,7 @@ import type { Entry } from "../entries.ts";
 const PER_CALL = 100;
 
 export async function setHidden(entries: Entry[], isHidden: boolean): Promise<void> {
-  // Undo must not show a photo that was hidden before.
+  // Skip entries that are already hidden, so that Undo doesn't unhide them.
   const changed = isHidden ? entries.filter((entry) => !entry.isHidden) : entries;
   let isAnyInHiddenFolder = false;
   const outcome = await forEach(inBatches(changed.map(({ id }) => id), PER_CALL), async (fileIds) => {
@@ -17,7 +17,7 @@ export async function setHidden(entries: Entry[], isHidden: boolean): Promise<vo
     if (inHiddenFolderIds.length) isAnyInHiddenFolder = true;
   }, 1);
   if (!outcome.failed.length) selection.value = { ...NOTHING, current: selection.value.current };
-  // An undone slip is no choice to show the photo, which a later import would respect.
+  // Undoing a hide removes the mark. Otherwise, a later import would treat it as a deliberate choice to show the photo.
   const undo = (fileIds: string[]) => call("FileService/SetHidden", { fileIds, isHidden: true, removesMark: isHidden });
   if (isHidden) return report(outcome, t("Hidden from Photos, but not locked. Still visible in Files."), undo);
   await report(

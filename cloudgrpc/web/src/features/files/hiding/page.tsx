@@ -1,4 +1,4 @@
-/** The one place that lists what is hidden from Photos. */
+/** The only page that lists the items hidden from Photos. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";

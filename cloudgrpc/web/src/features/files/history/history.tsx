@@ -1,4 +1,4 @@
-/** Who changed what in a shared folder, the newest first. */
+/** The history of a shared folder: who changed what, newest first. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -43,7 +43,11 @@ export function showHistory(folderId: string, name: string): Promise<unknown> {
   ));
 }
 
-/** The server searches a part of the owner's events at a time, and may find nothing in it. */
+/**
+ * Fetch the next non-empty page of history.
+ *
+ * The server scans only some of the owner's events per request, so a page may be empty.
+ */
 async function readOn(folderId: string, known: Read = { entries: [], next: "" }): Promise<Read> {
   const page = await call("HistoryService/ListHistory", { folderId, pageSize: PAGE, pageToken: known.next });
   const read = { entries: [...known.entries, ...page.entries ?? []], next: page.nextPageToken ?? "" };

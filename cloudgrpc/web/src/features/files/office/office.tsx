@@ -1,4 +1,4 @@
-/** Show the text, tables and pictures of a Word, Excel or PowerPoint file. */
+/** Show the text, tables and images in a Word, Excel or PowerPoint file. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
@@ -12,7 +12,7 @@ import { isOldOffice, type Reader } from "../preview/views.ts";
 import { MAX_COLUMNS, MAX_ROWS, type Page, type Refusal } from "./pages.ts";
 import { readOffice } from "./reading.ts";
 
-const UNASKED_BYTES = 1 << 20; // data is costly, and people step through the files of a folder
+const UNASKED_BYTES = 1 << 20; // Data is expensive, and users step through a folder's files.
 const MAX_BYTES = 50 << 20;
 const REFUSALS = {
   protected: msg("This file is password-protected. Download it and open it in an office app."),

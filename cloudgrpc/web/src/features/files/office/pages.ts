@@ -1,10 +1,10 @@
-/** What the readers of Office files answer. Each is a bundle of its own and runs in a worker. */
+/** Message types for the Office file readers. Each reader is a separate bundle that runs in a worker. */
 import type { Tree } from "../preview/tree.ts";
 
 export const MAX_ROWS = 2000;
 export const MAX_COLUMNS = 100;
 
-/** A whole text, or one sheet. `isCut`: there is more than this. */
+/** A whole document or a single sheet. `isCut` means that the content was truncated. */
 export interface Page {
   name: string;
   trees: Tree[];
@@ -14,11 +14,11 @@ export interface Page {
 export type Refusal = "protected" | "old" | "large" | "damaged";
 export type Reading = { pages: Page[] } | { refusal: Refusal };
 
-/** The person's language. A worker loads no translations, so it is given the two texts that it needs. */
+/** The user's language and the two translated strings a worker needs. Workers don't load translations. */
 export interface Wording {
   language: string;
   pictureMark: string;
-  /** This stands for an equation, whose bare text would mislead: a half would read "12". */
+  /** The placeholder for an equation, whose plain text would be misleading: one half would appear as "12". */
   equationMark: string;
 }
 

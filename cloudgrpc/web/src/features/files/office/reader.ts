@@ -1,24 +1,28 @@
-/** What the readers share: unpack a file within limits, and answer the page with no more than a phone can draw. */
+/** Code shared by the Office readers: unzip a file within limits, and return no more than a phone can render. */
 import { type UnzipFileInfo, unzipSync, zipSync } from "fflate";
 import { supplyFunctions } from "../../../lib/old_browsers.ts";
 import type { Tree } from "../preview/tree.ts";
 import type { Page, Question, Reading, Refusal, Wording } from "./pages.ts";
 
-/** Files of a document by their path. Macros and embedded files are never unpacked. */
+/** The files inside a document, by path. Macros and embedded files are never extracted. */
 export type Parts = Record<string, Uint8Array>;
-/** Return what stands for the picture at a path: itself, or a mark if no browser shows it. */
+/** Return the image at a path, or a placeholder if browsers can't display it. */
 export type PictureAt = (path: string) => Tree;
 type Read = (parts: Parts, wording: Wording, pictureAt: PictureAt) => Page[] | Promise<Page[]>;
 
 const MAX_ENTRIES = 20_000;
-const MAX_PICTURE_BYTES = 50 << 20; // of all pictures together
-const MAX_NODES = 50_000; // elements and texts of one page
+const MAX_PICTURE_BYTES = 50 << 20; // Total for all images.
+const MAX_NODES = 50_000; // Elements and text nodes per page.
 const MAX_LETTERS = 1_500_000;
-const COMPOUND_FILE = [0xd0, 0xcf, 0x11, 0xe0]; // the container of Office before 2007, and of encrypted files since
+const COMPOUND_FILE = [0xd0, 0xcf, 0x11, 0xe0]; // Used by Office before 2007, and for encrypted files since.
 
 class TooLarge extends Error {}
 
-/** Answer the page. `maxBytes`: how much XML this reader can take in the memory of a cheap phone. */
+/**
+ * Handle requests from the web app.
+ *
+ * `maxBytes` is the amount of XML that this reader can process within a low-end phone's memory.
+ */
 export function serve(read: Read, maxBytes: number): void {
   supplyFunctions();
   self.onmessage = async ({ data }: MessageEvent<Question>) => self.postMessage(await readingOf(data, read, maxBytes));
@@ -40,8 +44,9 @@ function refusalOfCompound(bytes: Uint8Array): Refusal {
 }
 
 /**
- * Return the XML files, and in place of each picture its path.
- * fflate unpacks into a buffer of the stated size, so an archive that lies about a size gets no more memory.
+ * Extract the XML files, and replace each image's content with its path.
+ *
+ * fflate extracts into a buffer of the declared size, so an archive can't use more memory by declaring a false size.
  */
 function unpack(bytes: Uint8Array, maxBytes: number): Parts {
   let [entries, leftBytes] = [0, maxBytes];
@@ -58,7 +63,7 @@ function unpack(bytes: Uint8Array, maxBytes: number): Parts {
   return withPaths({ ...media, ...found });
 }
 
-/** Unpack the pictures when the first is needed. */
+/** Return an image lookup function, which extracts all the images the first time it's called. */
 function pictures(bytes: Uint8Array, mark: string): PictureAt {
   let [leftBytes, found] = [MAX_PICTURE_BYTES, undefined as Map<string, Blob> | undefined];
   const filter = ({ name, size, originalSize }: UnzipFileInfo) =>
@@ -76,12 +81,12 @@ function withPaths(parts: Parts): Parts {
   return Object.fromEntries(Object.entries(parts).map(([name, content]) => [pathOf(name), content]));
 }
 
-/** Some programs on Windows write their own separator into an archive. */
+/** Normalise a path from an archive. Some Windows programs write backslashes as separators. */
 function pathOf(name: string): string {
   return name.replace(/\\/g, "/");
 }
 
-/** Return an archive of the parts for a library, which would unpack the original without limits. */
+/** Zip the extracted parts for a library to read. It would extract the original file without any limits. */
 export function packed(parts: Parts): Uint8Array<ArrayBuffer> {
   return zipSync(parts, { level: 0 }) as Uint8Array<ArrayBuffer>;
 }

@@ -1,4 +1,4 @@
-/** Fetch an Office file, and let a worker read it. The worker can reach nothing, and is ended if it takes too long. */
+/** Fetch an Office file and parse it in a worker. The worker is sandboxed, and is terminated if it takes too long. */
 import { bytesAt, lostLine } from "../../../lib/api.ts";
 import { language, t } from "../../../lib/language.ts";
 import { workerAddress } from "../../../lib/scripts.ts";
@@ -8,7 +8,7 @@ import type { Question, Reading } from "./pages.ts";
 
 const PATIENCE_MS = 60_000;
 
-/** `signal`: ends the download and the worker. Raises: ApiError. */
+/** Download and parse an Office file. `signal` aborts the download and the worker. Raises: ApiError. */
 export async function readOffice(entry: Entry, reader: Reader, signal: AbortSignal): Promise<Reading> {
   const worker = new Worker(workerAddress(`/static/${reader}.js`)); // loads beside the file
   const answer = new Promise<Reading>((resolve, reject) => {

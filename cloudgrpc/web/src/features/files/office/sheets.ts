@@ -1,4 +1,4 @@
-/** Read an Excel file. This module is the bundle sheets.js. Formulas show the result that the file has stored. */
+/** The Excel reader, bundled as sheets.js. Formulas show the result stored in the file. */
 import { type CellValue, colToLetter, dateToSerial, readXlsx, type Sheet } from "hucre";
 import { format } from "numfmt";
 import type { Branch } from "../preview/tree.ts";
@@ -8,8 +8,8 @@ import { findAll, parseXml } from "./xml.ts";
 
 const MAX_BYTES = 32 << 20;
 const MAX_SHEETS = 100;
-const MAX_CELLS = 20_000; // of one sheet
-const OWN_DATE = /^m\/d\/yyyy(?= h:mm$|$)/; // stands for the short date of whoever reads the file
+const MAX_CELLS = 20_000; // Per sheet.
+const OWN_DATE = /^m\/d\/yyyy(?= h:mm$|$)/; // Excel's code for the viewer's local short date format.
 
 type Format = (value: CellValue, pattern?: string) => string;
 
@@ -25,7 +25,7 @@ async function readSheets(parts: Parts, { language }: Wording): Promise<Page[]> 
   return visible > MAX_SHEETS ? [...pages, { name: "…", trees: [], isCut: true }] : pages;
 }
 
-/** Return the names of the sheets that are a chart, a dialog or a macro. The library would refuse the whole file. */
+/** Return the names of chart, dialog and macro sheets, which would make the library reject the whole file. */
 function namesWithoutCells(parts: Parts): Set<string> {
   const listed = (path: string, name: string) =>
     parts[path] ? findAll(parseXml(new TextDecoder().decode(parts[path])), name).map((one) => one.attributes) : [];
@@ -38,9 +38,9 @@ function formatter(language: string, is1904: boolean): Format {
   const shortDate = language === "en" && navigator.language === "en-US" ? "m/d/yyyy" : "dd/mm/yyyy";
   return (value, pattern = "General") => {
     if (value === null) return "";
-    // Excel writes a telephone number in full if its column is wide enough.
+    // Excel shows a phone number in full if its column is wide enough.
     if (pattern === "General" && Number.isSafeInteger(value)) return String(value);
-    // Times and durations have no epoch. Days from 1904 would be 1462 too few for the formats.
+    // Times and durations have no epoch. Dates counted from 1904 would be 1462 days short when formatted.
     const hasEpoch = /[dy]/i.test(pattern.replace(/"[^"]*"|\[[^\]]*\]|\\./g, ""));
     const plain = value instanceof Date ? dateToSerial(value, is1904 && !hasEpoch) : value;
     const options = { locale: language, throws: false, invalid: String(plain) };
@@ -50,7 +50,7 @@ function formatter(language: string, is1904: boolean): Format {
 
 function pageOf(sheet: Sheet, formatted: Format): Page {
   const lastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
-  // Programs write formulas without results, and leave the calculation to Excel.
+  // Some programs save formulas without results, and leave Excel to calculate them.
   const orFormula = (key: string) => {
     const formula = sheet.cells?.get(key)?.formula;
     return formula ? `=${formula}` : null;
@@ -78,7 +78,7 @@ function pageOf(sheet: Sheet, formatted: Format): Page {
   return { name: sheet.name, trees: height ? [{ tag: "table", children }] : [], isCut };
 }
 
-/** Return the size of merged cells by "row,column", and null for the cells that they cover. */
+/** Return the span of each merged cell, keyed by "row,column". Cells covered by a merge map to null. */
 function spansOf({ merges = [] }: Sheet, rows: number[], columns: number[]) {
   const spans = new Map<string, Pick<Branch, "rowSpan" | "colSpan"> | null>();
   for (const { startRow, endRow, startCol, endCol } of merges.filter((one) => one.startRow < MAX_ROWS)) {

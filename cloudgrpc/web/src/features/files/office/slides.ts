@@ -1,4 +1,4 @@
-/** Read a PowerPoint file. This module is the bundle slides.js. */
+/** The PowerPoint reader, bundled as slides.js. */
 import type { Branch, Tree } from "../preview/tree.ts";
 import type { Page, Wording } from "./pages.ts";
 import { type Parts, type PictureAt, serve } from "./reader.ts";
@@ -6,7 +6,7 @@ import { childOf, findAll, parseXml, type XmlElement } from "./xml.ts";
 
 const MAX_BYTES = 30 << 20;
 
-/** An XML file of the archive, and the way to those that it refers to. */
+/** An XML file in the archive, with a function to resolve its references to other files. */
 interface Part {
   root: XmlElement;
   pathOf(id: string): string;
@@ -20,7 +20,7 @@ interface Show {
 
 function readSlides(parts: Parts, { equationMark }: Wording, pictureAt: PictureAt): Page[] {
   const show = partAt(parts, "ppt/presentation.xml")!;
-  // Only this list has the order. The names of the files need not follow it.
+  // Only this list defines the slide order. The file names may be in a different order.
   const slides = findAll(show.root, "sldId").flatMap(({ attributes }) =>
     partAt(parts, show.pathOf(attributes["r:id"])) ?? []
   );
@@ -44,7 +44,7 @@ function isTitle(tree: Tree): boolean {
   return typeof tree !== "string" && tree.tag === "h2";
 }
 
-/** A shape's first child holds its name and whether it is hidden. */
+/** Return whether a shape is hidden. Its first child stores its name and the hidden flag. */
 function isHidden({ children }: XmlElement): boolean {
   const first = children.find((child) => typeof child !== "string");
   return ["1", "true"].includes(childOf(first, "cNvPr")?.attributes.hidden ?? "");
@@ -76,7 +76,7 @@ function treesOf(element: XmlElement | string, part: Part, show: Show): Tree[] {
         colSpan: Number(attributes.gridSpan ?? 1),
         rowSpan: Number(attributes.rowSpan ?? 1),
       }];
-    case "relIds": { // SmartArt keeps its text in a file of its own
+    case "relIds": { // SmartArt stores its text in a separate file.
       const diagram = partAt(show.parts, part.pathOf(attributes["r:dm"]));
       return diagram ? treesOf(diagram.root, diagram, show) : [];
     }
@@ -85,7 +85,7 @@ function treesOf(element: XmlElement | string, part: Part, show: Show): Tree[] {
   }
 }
 
-/** `placeholder`: the role that the slide's layout gives the shape. */
+/** Return a shape's content. `placeholder` is the shape's role in the slide layout. */
 function ofShape(placeholder: string, paragraphs: Tree[]): Tree[] {
   if (["sldNum", "dt", "ftr"].includes(placeholder)) return [];
   if (placeholder !== "title" && placeholder !== "ctrTitle") return paragraphs;

@@ -1,4 +1,4 @@
-/** Read a Word file. This module is the bundle word.js. */
+/** The Word reader, bundled as word.js. */
 import mammoth from "mammoth";
 import { type Branch, type Tag, TAGS, type Tree } from "../preview/tree.ts";
 import type { Page, Wording } from "./pages.ts";
@@ -6,8 +6,8 @@ import { packed, type Parts, type PictureAt, serve } from "./reader.ts";
 import { NUMBER, rewriter } from "./word_body.ts";
 import { findAll, parseXml, type XmlElement } from "./xml.ts";
 
-const MAX_BYTES = 8 << 20; // some hundred pages
-// The page's own heading is the name of the file.
+const MAX_BYTES = 8 << 20; // A few hundred pages.
+// Headings move down one level, because the file name is the page's main heading.
 const RENAMED = new Map(Object.entries({ h1: "h2", h2: "h3", h3: "h4", h4: "h5", h5: "h6", strong: "b", em: "i" }));
 
 const TEXTS = /^word\/(document\d*|footnotes|endnotes)\.xml$/;
@@ -48,7 +48,7 @@ function treesOf(element: XmlElement | string, pictureAt: PictureAt): Tree[] {
   ];
   if (!TAGS.includes(tag) || (tag === "a" && !href)) return children;
   if (tag === "li") return [{ tag, children, ...numberOf(element) }];
-  if (href?.startsWith("#")) return children[0] === "↑" ? [] : children; // to a footnote, or back
+  if (href?.startsWith("#")) return children[0] === "↑" ? [] : children; // A link to or from a footnote.
   return [{ tag, children, url: href, colSpan: Number(colspan) || undefined, rowSpan: Number(rowspan) || undefined }];
 }
 

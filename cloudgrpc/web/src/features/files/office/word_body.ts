@@ -1,13 +1,13 @@
-/** Prepare the text of a Word file for the library, which knows neither hidden text nor the numbers of lists. */
+/** Preprocess a Word file's XML for mammoth, which doesn't support hidden text or list numbering. */
 import { childOf, findAll, parseXml, type XmlElement } from "./xml.ts";
 
-export const NUMBER = "number-"; // begins the name of a bookmark, which the library passes on
-const MAX_BASES = 20; // of a style; damaged ones may form a circle
+export const NUMBER = "number-"; // Prefix of a bookmark name, which mammoth preserves.
+const MAX_BASES = 20; // Damaged styles may inherit from each other in a cycle.
 const TYPES = new Map(Object.entries({ lowerLetter: "a", upperLetter: "A", lowerRoman: "i", upperRoman: "I" }));
 
 type Maybe = XmlElement | undefined;
 
-/** Return a function that writes a part again: without what is hidden, and with a bookmark for each item's number. */
+/** Return a function that rewrites a part, removing hidden text and adding a bookmark with each list item's number. */
 export function rewriter(
   styles: XmlElement,
   numbering: XmlElement,
@@ -15,7 +15,7 @@ export function rewriter(
 ): (part: XmlElement) => string {
   const [styleOf, count] = [byId(styles, "style", "styleId"), counter(numbering)];
 
-  /** Return a property as it is set directly, or else by a style or its bases. */
+  /** Return a property that's set directly, or otherwise inherited from a style or its base styles. */
   function inherited(own: Maybe, styleId: string | undefined, ...path: string[]): Maybe {
     for (let bases = 0; !childOf(own, ...path) && styleId && bases < MAX_BASES; bases++) {
       own = styleOf.get(styleId);
@@ -46,7 +46,7 @@ export function rewriter(
     const { tag, name, attributes, children } = element;
     if (name === "p") style = valueOf(element, "pPr", "pStyle");
     if (name === "r" && isHidden(element, style)) return "";
-    // The library drops equations and simple fields, such as dates, without a trace.
+    // Mammoth silently drops equations and simple fields, such as dates.
     if (/^oMath(Para)?$/.test(name)) {
       const isShown = findAll(element, "r").some((run) => !isHidden(run, style));
       return isShown ? `<w:r><w:t>${escaped(equationMark)}</w:t></w:r>` : "";
@@ -60,7 +60,11 @@ export function rewriter(
   return written;
 }
 
-/** Return a function that numbers an item: "2-a" is b. Lists with one definition count together, unless restarted. */
+/**
+ * Return a function that numbers list items. For example, the result "2-a" is displayed as "b".
+ *
+ * Lists with the same definition share a counter, unless the numbering is restarted.
+ */
 function counter(numbering: XmlElement): (list: string, level: number) => string | undefined {
   const [lists, definitions] = [byId(numbering, "num", "numId"), byId(numbering, "abstractNum", "abstractNumId")];
   const [counts, begun] = [new Map<string, number[]>(), new Set<string>()];

@@ -1,9 +1,9 @@
-/** Read XML in a worker, which has no DOMParser. Entities of a DTD are not expanded. */
+/** Parse XML in a worker, where DOMParser isn't available. DTD entities aren't expanded. */
 import { Parser } from "saxen";
 
 export interface XmlElement {
   tag: string;
-  /** The tag without its prefix. */
+  /** The tag without its namespace prefix. */
   name: string;
   attributes: Record<string, string>;
   children: (XmlElement | string)[];
@@ -11,7 +11,7 @@ export interface XmlElement {
 
 type Decode = (text: string) => string;
 
-/** Return an element without a name that holds the document. Raises an error if it is not well-formed. */
+/** Return an unnamed root element containing the document. Throws an error if the XML isn't well-formed. */
 export function parseXml(xml: string): XmlElement {
   const open: XmlElement[] = [{ tag: "", name: "", attributes: {}, children: [] }];
   const add = (child: XmlElement | string) => open[open.length - 1].children.push(child);
@@ -28,14 +28,14 @@ export function parseXml(xml: string): XmlElement {
   return open[0];
 }
 
-/** Return the element at a path of names below `parent`. */
+/** Return the descendant of `parent` at the given path of element names. */
 export function childOf(parent: XmlElement | undefined, ...path: string[]): XmlElement | undefined {
   const step = (above: XmlElement | undefined, name: string) =>
     above?.children.find((child): child is XmlElement => typeof child !== "string" && child.name === name);
   return path.reduce(step, parent);
 }
 
-/** Return the outermost elements of this name below `parent`. */
+/** Return the descendants of `parent` with this name, without searching inside matches. */
 export function findAll(parent: XmlElement, name: string): XmlElement[] {
   return parent.children.flatMap((child) =>
     typeof child === "string" ? [] : child.name === name ? [child] : findAll(child, name)

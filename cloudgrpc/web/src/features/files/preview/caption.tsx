@@ -1,4 +1,4 @@
-/** Read, show and change a photo's caption and the names of the people in it. */
+/** Load, show and edit a photo's caption and the names of the people in it. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
@@ -9,7 +9,7 @@ import { submitted, useWork } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { type Entry, entryOf } from "../entries.ts";
 
-// The server cuts a caption at 2,000 bytes and the names at 1,000, and a character may take three.
+// The server truncates captions to 2,000 bytes and names to 1,000, and a character can take three bytes.
 const MAX_TEXT_LETTERS = 660;
 const MAX_PEOPLE_LETTERS = 330;
 
@@ -20,7 +20,7 @@ interface PhotoDetails {
   reload: () => Promise<void>;
 }
 
-/** Read what lists leave out. The photo is shown without it meanwhile, and after a failure. */
+/** Fetch the photo details that lists leave out. The photo is shown without them while loading, or on failure. */
 export function usePhotoDetails(entry: Entry | undefined): PhotoDetails {
   const fileId = entry?.media && entry.kind !== "pdf" ? entry.id : "";
   const read = async () => fileId ? await call("FileService/GetPhotoDetails", { fileId }) : {};
@@ -51,7 +51,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
     work.run(async () => {
       const captions = [{ ...caption, text: typed.text, people: typed.people.split(",") }];
       const { skippedIds } = await call("FileService/SetCaptions", { captions });
-      // The photo was deleted meanwhile, and this call fails with the error that says so.
+      // The photo has been deleted in the meantime. This request fails with the appropriate error.
       if (skippedIds) await call("FileService/GetPhotoDetails", { fileId: skippedIds[0] });
       close();
     });

@@ -1,4 +1,4 @@
-/** The content of a file, in the way that fits its kind. */
+/** Show a file's content using the right viewer for its type. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytesAt, isOnline, lostLine } from "../../../lib/api.ts";
@@ -18,12 +18,12 @@ import { decode, TEXT_BYTES } from "./text.ts";
 import { Video } from "./video.tsx";
 import { viewOf } from "./views.ts";
 
-/** With `onPlayed`, a video starts at once, and reports its end. */
+/** Show a file's content. If `onPlayed` is given, a video plays automatically and calls it when it ends. */
 export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => void }): JSX.Element {
   const [failure, setFailure] = useState<{ error?: unknown } | undefined>(undefined);
   const [view, src] = [viewOf(entry), contentUrl(entry)];
-  // An element does not say why it failed. If the file can be read, the browser does not know its format.
-  // Without a connection, a picture goes on showing what the browser has of it.
+  // Media elements don't report why they failed. If the file can be fetched, the browser doesn't support its format.
+  // When offline, keep showing whatever the browser already has of an image.
   const onError = () =>
     firstBytes(entry, 1).then(
       () => setFailure({}),
@@ -54,7 +54,7 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
   }
   if (view === "word" || view === "sheets" || view === "slides") return <Office entry={entry} reader={view} />;
   if (view !== "pdf") return <Text entry={entry} isMarkdown={view === "markdown"} />;
-  // Phones show no PDF within a page, or only its first sheet.
+  // Phones either can't show a PDF inline, or show only its first page.
   if (navigator.pdfViewerEnabled && matchMedia("(pointer: fine)").matches) {
     return <iframe src={src} title={entry.name} />;
   }

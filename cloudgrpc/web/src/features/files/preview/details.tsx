@@ -1,4 +1,4 @@
-/** Facts about a file, and its versions: view, restore, delete. */
+/** A file's details, and its versions with buttons to view, restore and delete them. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -20,7 +20,7 @@ import { addressOf, type Entry, type Media } from "../entries.ts";
 
 interface Props {
   entry: Entry;
-  /** The version that the preview shows. */
+  /** The version shown in the preview. */
   viewed: number;
   back: string;
   changed: () => Promise<void>;
@@ -36,12 +36,12 @@ export function Details({ children, ...props }: Props & { children: ComponentChi
       <dl class="facts">
         {media && kind !== "pdf" && <Fact name={t("Date")}>{takenAt(media)}</Fact>}
         {!!media?.width && kind !== "pdf" && <Fact name={t("Dimensions")}>{media.width} × {media.height}</Fact>}
-        {/* Translators: This is the duration of a video. */}
+        {/* Translators: The duration of a video. */}
         {!!media?.durationS && <Fact name={t("Duration")}>{countdown(Math.round(media.durationS))}</Fact>}
         <Fact name={t("Size")}>{size(bytes)}</Fact>
         <Fact name={t("Modified")}>{moment(modifiedAt)}</Fact>
         {linkTarget && (
-          // Translators: The target of a symbolic link follows.
+          // Translators: A label followed by the target of a symbolic link.
           <Fact name={t("Link target")}>
             <bdi>{withoutMarks(linkTarget)}</bdi>
           </Fact>
@@ -68,7 +68,7 @@ function Fact({ name, children }: { name: string; children: ComponentChildren })
   );
 }
 
-/** "15 March 2024 at 18:30", as the camera's clock showed it. */
+/** Format the time a photo was taken, in the camera's local time: "15 March 2024 at 18:30". */
 export function takenAt(media: Media): string {
   return written(new Date(`${media.takenAt}Z`), { dateStyle: "long", timeStyle: "short", timeZone: "UTC" });
 }

@@ -1,4 +1,7 @@
-/** Show Markdown and Office files as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
+/**
+ * Render Markdown and Office files as elements. File content is never interpreted as HTML, and images are never loaded
+ * from other sites.
+ */
 import { type ComponentChild, h, type JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { loadBundle } from "../../../lib/bundles.ts";
@@ -9,7 +12,7 @@ import { addressOf, contentUrl } from "../entries.ts";
 import { linkOf } from "./links.ts";
 import type { Tree } from "./tree.ts";
 
-/** Load the parser with the first Markdown file, so that it is no part of the first visit. */
+/** Parse Markdown. The parser is loaded on first use, to keep it out of the initial page load. */
 export async function readMarkdown(text: string): Promise<Tree[]> {
   const parser = await loadBundle<typeof import("./markdown.ts")>("markdown.js");
   return parser.parseMarkdown(text);

@@ -1,10 +1,10 @@
-/** Decide where links and pictures in a text may lead. */
+/** Decide which link and image targets are allowed in a document. */
 
 const OUTSIDE = ["http:", "https:", "mailto:"];
 
 export type Link = { outside: string } | { sibling: string } | undefined;
 
-/** Return the address outside the drive, or the name of a file in the same folder. Everything else leads nowhere. */
+/** Return an external URL or the name of a file in the same folder. Return undefined for any other target. */
 export function linkOf(url: string): Link {
   let parsed: URL;
   try {

@@ -1,4 +1,4 @@
-/** Read Markdown. This module is the bundle markdown.js, which the page loads for the first Markdown file. */
+/** The Markdown parser, bundled as markdown.js. The web app loads it when the first Markdown file is opened. */
 import { Lexer, type MarkedToken, type Token, type Tokens } from "marked";
 import type { Branch, Tag, Tree } from "./tree.ts";
 
@@ -13,7 +13,7 @@ function treesOf(tokens: Token[]): Tree[] {
 function treeOf(token: MarkedToken): Tree | Tree[] {
   switch (token.type) {
     case "heading":
-      // The page's own heading is the name of the file.
+      // Headings move down one level, because the file name is the page's main heading.
       return branch(`h${Math.min(token.depth + 1, 6)}` as Tag, token.tokens);
     case "paragraph":
       return branch("p", token.tokens);
@@ -75,7 +75,7 @@ function cellOf({ header, align, tokens }: Tokens.TableCell): Branch {
   return align === "center" || align === "right" ? { ...cell, align } : cell;
 }
 
-/** HTML in Markdown loses its tags. What stands between them is text like any other. */
+/** Strip the tags from HTML in Markdown, and treat what's between them as plain text. */
 function textOf({ text, block }: Tokens.HTML | Tokens.Tag): Tree[] {
   if (/^<br\b/i.test(text)) return [{ tag: "br", children: [] }];
   const plain = withoutReferences(text.replace(/<!--.*?(-->|$)|<\/?[a-z][^>]*>/gis, "")).trim();
@@ -92,7 +92,7 @@ const ACCENTS: Record<string, string> = {
   ...{ acute: "\u0301", grave: "\u0300", circ: "\u0302", uml: "\u0308", tilde: "\u0303", cedil: "\u0327" },
 };
 
-/** Replace character references, such as &eacute; and &#8364;. */
+/** Decode character references, such as &eacute; and &#8364;. */
 function withoutReferences(text: string): string {
   return text.replace(
     /&(?:#(\d{1,7})|#x([\da-f]{1,6})|([a-z])([a-z]+)|(\w+));/gi,

@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing.ts";
 import { parseMarkdown } from "./markdown.ts";
 import { TAGS, type Tree } from "./tree.ts";
 
-/** Write trees shortly: p(text b(text)). */
+/** Format trees compactly, such as p(text b(text)). */
 function short(trees: Tree[]): string {
   return trees.map((tree) => typeof tree === "string" ? tree : `${tree.tag}${tree.url ?? ""}(${short(tree.children)})`)
     .join("");

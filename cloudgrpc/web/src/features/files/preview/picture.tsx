@@ -1,4 +1,4 @@
-/** A picture that wheel, double click and two fingers enlarge: its thumbnail at once, then its preview. */
+/** Image viewer with wheel, double-click and pinch zoom. Shows the thumbnail immediately, then the preview. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
@@ -12,13 +12,13 @@ import { FIT, maxScaleOf, moved, type Point, type Sizes, zoomed } from "./zoom.t
 
 interface Props {
   entry: Entry;
-  /** What to show while the original is neither small nor asked for, if there is no preview. */
+  /** Fallback for when there is no preview and the original is large and hasn't been requested yet. */
   unasked: (ask: () => void) => JSX.Element;
   onError: () => void;
 }
 type Source = "thumbnail" | "preview" | "original";
 
-const SHARP_UP_TO = 1.5; // a larger scale fetches the original
+const SHARP_UP_TO = 1.5; // zooming beyond this scale loads the original
 
 export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   const [stage, frame] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
@@ -27,7 +27,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   const [loaded, setLoaded] = useState<Partial<Record<Source, boolean>>>({});
   const [natural, setNatural] = useState({ width: 0, height: 0 });
   const fingers = useRef(new Map<number, Point>()).current;
-  // What failed while the line was lost gets another try.
+  // Retry images that failed to load while offline.
   useLayoutEffect(() => setLoaded((last) => Object.fromEntries(Object.entries(last).filter(([, is]) => is))), [
     isOnline.value,
   ]);

@@ -1,4 +1,4 @@
-/** What stands in the place of a content that is not shown. */
+/** Placeholders for files whose content isn't displayed. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";

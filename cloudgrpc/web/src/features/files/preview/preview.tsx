@@ -1,4 +1,4 @@
-/** The page that shows one file, with the way to the previous and the next one. */
+/** The file preview page, with navigation to the previous and next file. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
@@ -24,8 +24,8 @@ import { Details, takenAt } from "./details.tsx";
 import { useSwiping } from "./swiping.ts";
 import { isEditable, isSmall } from "./views.ts";
 
-const AROUND = 20; // photos that are listed before and after the one that is shown
-/** The icons of the actions that have a button on this page, and that its menu therefore leaves out. */
+const AROUND = 20; // number of photos to list on each side of the current photo
+/** Icons of the actions that have their own button on this page and are therefore left out of its menu. */
 const BUTTON_ICONS = ["download", "share", "star", "trash"];
 
 export function PreviewPage(): JSX.Element {
@@ -35,13 +35,13 @@ export function PreviewPage(): JSX.Element {
   const at = files.findIndex((file) => file.id === id);
   const loaded = useLoaded(() => at < 0 ? read(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
   const entry = at < 0 ? loaded.data : files[at];
-  // The lists of the storage's page are no listings, so only the address names them.
+  // Lists on the storage page don't use `listing`, so only the URL identifies them.
   const storageList = query.get("in")?.startsWith("/storage/") && query.get("in");
   const back = path || storageList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
   const older = Number(query.get("version"));
   const viewed = entry && (older && older !== entry.version ? { ...entry, version: older, motions: undefined } : entry);
   const numberOf = (index: number) => months ? placeOf(months, files[index]) : index;
-  /** Of the photos only some are listed, so the next one in the list may be far away. */
+  /** The photo timeline is only partly loaded, so the next entry in the list may not be the next photo. */
   const neighbour = (by: number) =>
     at >= 0 && files[at + by] && numberOf(at + by) === numberOf(at) + by ? files[at + by] : undefined;
   const show = (file?: Entry) => file && go(addressOf(file, back), { replace: true });
@@ -62,10 +62,10 @@ export function PreviewPage(): JSX.Element {
   useLayoutEffect(() => {
     if (!returned) return;
     gone.current = { id: "", replacedBy: "" };
-    show(returned); // by Undo
+    show(returned); // restored by Undo
   }, [returned?.id]);
   useLayoutEffect(() => {
-    // The file was deleted or moved away, so its neighbour takes its place.
+    // The file was deleted or moved, so show its neighbour instead.
     if (at < 0 && last.current.id === id && last.current.at >= 0) {
       const next = files.at(Math.min(last.current.at, files.length - 1));
       gone.current = { id, replacedBy: next?.id ?? "" };
@@ -76,7 +76,7 @@ export function PreviewPage(): JSX.Element {
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
   useEffect(() => {
-    // The address came from the owner's browser, and names the owner's folder.
+    // Redirect a URL that was copied from the owner's browser and so refers to the owner's folder.
     const { parent, parentId } = loaded.data ?? {};
     if (loaded.data && parent?.permission !== "own" && parse(query.get("in") ?? "/shared").place === "files") {
       go(addressOf(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });
@@ -181,11 +181,11 @@ export function PreviewPage(): JSX.Element {
 interface ToolsProps {
   entry: Entry;
   isNewest: boolean;
-  /** Only a Live Photo has this. */
+  /** Only set for Live Photos. */
   toggleLive: (() => void) | undefined;
 }
 
-/** What people do most with the file that they look at. A phone has it at the lower edge. */
+/** Toolbar with the most common actions for the current file. On phones it's at the bottom of the screen. */
 function Tools({ entry, isNewest, toggleLive }: ToolsProps): JSX.Element {
   const [share] = sharingOf([entry]);
   const showDetails = () =>
@@ -218,14 +218,14 @@ function Tools({ entry, isNewest, toggleLive }: ToolsProps): JSX.Element {
   );
 }
 
-/** Fetch the preview that a person who steps through pictures sees next, unless they save data. */
+/** Prefetch the next picture's preview while the user steps through pictures, unless data saver is on. */
 function Ahead({ entry }: { entry: Entry | undefined }): JSX.Element | null {
   const savesData = (navigator as { connection?: { saveData: boolean } }).connection?.saveData;
   if (savesData || !entry?.media?.hasPreview || isSmall(entry)) return null;
   return <img key={entry.id} hidden alt="" fetchPriority="low" src={pictureUrl(entry, "preview")} />;
 }
 
-/** Read a file that no list has: it is shared by itself, or its address was opened directly. */
+/** Fetch a file that isn't in any listing, because it was shared on its own or its URL was opened directly. */
 async function read(id: string): Promise<Entry> {
   const found = await call("FileService/ResolvePath", { folderId: id });
   return foundEntry(found);
@@ -235,7 +235,8 @@ function useKeys(keys: Record<string, () => unknown>): void {
   useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
       const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], video, audio");
-      if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return; // they scroll
+      // arrow keys scroll the sheet
+      if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return;
       if (!hasOwnKeys && !event.altKey && !event.metaKey && !event.repeat) keys[event.key]?.();
     };
     addEventListener("keydown", pressed);

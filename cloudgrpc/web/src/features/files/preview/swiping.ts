@@ -1,11 +1,11 @@
-/** A swipe over the viewer goes to the next or the previous file, and the content follows the finger meanwhile. */
+/** Swipe over the viewer to go to the next or previous file. The content follows the finger during the swipe. */
 import { useRef, useState } from "preact/hooks";
 
 const SWIPE_PX = 60;
 const TAP_PX = 8;
-const CONTROLS_PX = 80; // at a video's lower edge, where a finger seeks
+const CONTROLS_PX = 80; // height of a video's controls, where dragging seeks instead of swiping
 
-/** Return how far the content is pulled aside, and the handlers. `tapped`: called for a tap on a picture. */
+/** Return the horizontal drag offset and the pointer handlers. `tapped` is called when a picture is tapped. */
 export function useSwiping(step: (by: number) => void, tapped: () => void) {
   const [pulled, setPulled] = useState(0);
   const from = useRef<PointerEvent | undefined>(undefined);

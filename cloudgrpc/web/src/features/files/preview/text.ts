@@ -1,37 +1,41 @@
-/** Turn the bytes of a file into text, whatever program wrote them, and back into the same form. */
+/** Decode text files in various encodings, and encode them again in their original format. */
 
-/** How much of a text is shown, and the largest one that is edited. */
+/** Maximum amount of text to display, and the size limit for editing. */
 export const TEXT_BYTES = 256 << 10;
 
-/** How a file writes its text. */
+/** A text file's encoding and line endings. */
 export interface TextForm {
   encoding: string;
-  /** Whether it begins with a byte order mark. */
+  /** Whether the file starts with a byte order mark. */
   hasMark: boolean;
-  /** Its most frequent line ending. */
+  /** The most common line ending in the file. */
   newline: string;
-  /** Whether it has others, too. */
+  /** Whether the file mixes different line endings. */
   isMixed: boolean;
 }
 
 const NEWLINES = /\r\n?|\n/g;
 const NAMED = /(?:charset|encoding|coding)\s*[=:]\s*["']?([\w-]+)/i;
-/** Where a file may name its encoding. */
+/** Number of leading bytes to inspect when detecting the encoding. */
 const HEAD_BYTES = 1024;
-/** Control characters that no text contains. Escape (27) stands in logs with colours. */
+/** Control characters that don't occur in text. Escape (27) is excluded because coloured logs contain it. */
 // deno-lint-ignore no-control-regex
 const CONTROLS = /[\x00-\x06\x0e-\x1a\x1c-\x1f]/g;
 
 /**
- * Return the text of a file, or undefined if it is none. `isCut`: these are only its first bytes.
+ * Decode a file, or return undefined if it isn't text. Set `isCut` if `bytes` is only the start of the file.
  *
- * Tried in this order: a byte order mark, UTF-16 by its zeros, UTF-8, the encoding that the text names, Windows-1252.
+ * The encoding is detected in this order: byte order mark, UTF-16 (from its zero bytes), UTF-8, the encoding declared
+ * in the text, Windows-1252.
  */
 export function decode(bytes: Uint8Array, isCut = false): string | undefined {
   return decodeRaw(bytes, isCut)?.raw.replace(NEWLINES, "\n");
 }
 
-/** Return the text of a whole file with its form. `isWritable`: encoding it again gives the same letters as bytes. */
+/**
+ * Decode a whole file and detect its format. `isWritable` means that re-encoding gives the original bytes, apart from
+ * any mixed line endings.
+ */
 export function textFileOf(bytes: Uint8Array): { text: string; form: TextForm; isWritable: boolean } | undefined {
   const found = decodeRaw(bytes, false);
   if (!found) return;
@@ -45,7 +49,7 @@ export function textFileOf(bytes: Uint8Array): { text: string; form: TextForm; i
   return { text: raw.replace(NEWLINES, "\n"), form, isWritable };
 }
 
-/** Return the bytes of a text, or undefined if the encoding lacks one of its letters. */
+/** Encode text, or return undefined if the encoding can't represent one of its characters. */
 export function encode(text: string, form: TextForm): Uint8Array<ArrayBuffer> | undefined {
   return encodeRaw(text.replace(NEWLINES, form.newline), form);
 }
@@ -66,7 +70,7 @@ function encodeRaw(raw: string, { encoding, hasMark }: TextForm): Uint8Array<Arr
     for (let at = 0; at < text.length; at++) units.setUint16(2 * at, text.charCodeAt(at), encoding === "utf-16le");
     return new Uint8Array(units.buffer);
   }
-  // Browsers write only UTF-8. Reading each byte gives the table of an encoding that has one byte for a letter.
+  // Browsers can only encode UTF-8. For a single-byte encoding, build a lookup table by decoding every byte value.
   const decoder = new TextDecoder(encoding);
   const table = new Map(Array.from({ length: 256 }, (_, byte) => [decoder.decode(Uint8Array.of(byte)), byte]));
   table.delete("\ufffd");
@@ -80,7 +84,7 @@ function encodingByMark([a, b, c]: Uint8Array): string | undefined {
   return a === 0xef && b === 0xbb && c === 0xbf ? "utf-8" : undefined;
 }
 
-/** Western text in UTF-16 has a zero in every second byte. */
+/** Detect UTF-16 without a byte order mark: in Western text, every second byte is zero. */
 function encodingByZeros(bytes: Uint8Array): string | undefined {
   const head = bytes.subarray(0, HEAD_BYTES);
   const zeros = [0, 0];
@@ -92,7 +96,7 @@ function encodingByZeros(bytes: Uint8Array): string | undefined {
 
 function readUtf8(bytes: Uint8Array, isCut: boolean): string | undefined {
   try {
-    // "stream": a letter that the end cuts in two is left out, not an error.
+    // With "stream", an incomplete character at the end is dropped instead of causing an error.
     return new TextDecoder("utf-8", { fatal: true }).decode(bytes, { stream: isCut });
   } catch {
     return undefined;

@@ -1,18 +1,18 @@
-/** A formatted text as plain data: only these tags and properties exist, so nothing in a file becomes markup. */
+/** Formatted text as plain data. Only these tags and properties are allowed, so a file can't inject markup. */
 
 export interface Branch {
   tag: Tag;
   children: Tree[];
-  /** Of "a" and "img": as the file says it. Whoever shows it decides with `linkOf`. */
+  /** For "a" and "img": the unchecked URL from the file. The renderer must check it with `linkOf`. */
   url?: string | undefined;
-  /** Of "ol": its first number. */
+  /** For "ol": the starting number. */
   start?: number;
-  /** Of "li": its number, and whether that is written as "1", "a", "A", "i" or "I". */
+  /** For "li": the item's number, and the numbering style ("1", "a", "A", "i" or "I"). */
   value?: number;
   type?: string;
-  /** Of "img": the picture itself, if the file holds it. */
+  /** For "img": the image data, if it's embedded in the file. */
   picture?: Blob;
-  /** Of "td" and "th". */
+  /** For "td" and "th". */
   align?: "center" | "right" | undefined;
   colSpan?: number | undefined;
   rowSpan?: number | undefined;

@@ -1,4 +1,4 @@
-/** Play a video: its small copy if that exists, and else the original. */
+/** Video player. Plays the smaller copy if there is one, otherwise the original. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
@@ -12,7 +12,7 @@ const UNPLAYABLE = msg("Your browser can't play this video. Download it and open
 
 interface Props {
   entry: Entry;
-  /** Return whether the file can be fetched, so that a player's failure is due to its format. */
+  /** Check that the file can be fetched. If it can, a playback error must be caused by its format. */
   isReadable: () => Promise<boolean>;
   onPlayed: (() => void) | undefined;
 }
@@ -47,7 +47,7 @@ export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | nul
         preload={poster ? "none" : "metadata"}
         onPlay={() => setPlayed(true)}
         onError={async () => await isReadable() && fail()}
-        // A browser that lacks the codec of the picture would play the sound alone.
+        // A browser that doesn't support the video codec would play only the audio.
         onLoadedMetadata={({ currentTarget }) => entry.media?.width && !currentTarget.videoWidth && fail()}
       />
       {state === "waiting" && <p class="original over" role="status">{translate(WAITING)}</p>}

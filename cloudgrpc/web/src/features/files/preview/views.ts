@@ -1,12 +1,12 @@
-/** Decide how a file is shown. */
+/** Choose the viewer for a file. */
 import type { Entry } from "../entries.ts";
 
-/** The bundles that read Office files. */
+/** The bundles that parse Office files. */
 export type Reader = "word" | "sheets" | "slides";
 export type View = "picture" | "video" | "audio" | "pdf" | "markdown" | "text" | Reader | "none";
 
 const SMALL_BYTES = 150_000;
-/** Their scripts never run: both are shown as text. */
+/** SVG and HTML are displayed as text so that their scripts never run. */
 const ACTIVE = /\.(svgz?|x?html?|xht)$|image\/svg|text\/html|xhtml/i;
 const MARKDOWN = /\.(md|markdown|mdown|mkd)$/i;
 const OFFICE: [Reader, RegExp][] = [
@@ -14,11 +14,11 @@ const OFFICE: [Reader, RegExp][] = [
   ["sheets", /\.xl(s|[st][xm])$/i],
   ["slides", /\.(pp[st][xm]?|pot[xm])$/i],
 ];
-/** Formats that no browser shows, and that are not worth a look whether they are text. */
+/** Formats that browsers can't display and that aren't worth checking for text content. */
 const BINARY =
   /\.(odt|rtf|odp|epub|xlsb|ods|exe|msi|apk|dmg|iso|img|bin|dll|so|class|jar|pyc|db|sqlite3?|ttf|otf|woff2?|psd|ai|indd)$/i;
 
-/** Return the view for a file. "text" is a guess for unknown kinds: the content decides (see text.ts). */
+/** Return the view for a file. For unknown types, "text" is a guess that text.ts checks against the content. */
 export function viewOf({ name, mime, kind }: Pick<Entry, "name" | "mime" | "kind">): View {
   if (ACTIVE.test(name) || ACTIVE.test(mime)) return "text";
   if (kind === "picture" || kind === "video" || kind === "audio" || kind === "pdf") return kind;
@@ -35,17 +35,17 @@ export function isText(file: Pick<Entry, "name" | "mime" | "kind">): boolean {
   return ["text", "markdown"].includes(viewOf(file));
 }
 
-/** Whether to offer the editor. It looks at the size and the content itself, and says what speaks against them. */
+/** Whether to offer the editor. The editor checks the size and content itself, and explains any problem. */
 export function isEditable(entry: Entry): boolean {
   return isText(entry) && !entry.isFolder && !entry.linkTarget && entry.parent.permission !== "read";
 }
 
-/** Whether the original of a picture costs little more data than its preview. */
+/** Whether the original picture uses little more data than its preview. */
 export function isSmall({ size }: Pick<Entry, "size">): boolean {
   return size <= SMALL_BYTES;
 }
 
-/** Whether the original of a picture is worth fetching. Few browsers show these formats. */
+/** Whether the original picture is worth fetching. Few browsers can display HEIC, HEIF or TIFF. */
 export function isShownByBrowsers({ name, mime }: Pick<Entry, "name" | "mime">): boolean {
   return !/[./](hei[cf]|tiff?)$/i.test(name) && !/hei[cf]|tiff/.test(mime);
 }

@@ -1,10 +1,10 @@
-/** Report the elements that stay on the screen for a moment. Those that appear together are reported together. */
+/** Detect elements that stay in view for a short time. Elements that appear together are reported together. */
 import type { RefObject } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
-const LINGER_MS = 120; // pictures that only fly by while scrolling are not loaded
+const LINGER_MS = 120; // don't load pictures that are only scrolled past
 
-// Thumbnails cost data, so few are loaded ahead.
+// Preload margin, kept small because thumbnails use data.
 const AHEAD = "100px 0px";
 
 const reporters = new WeakMap<Element, () => void>();

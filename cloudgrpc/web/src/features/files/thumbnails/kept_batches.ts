@@ -1,28 +1,28 @@
 /**
- * Remember which request has brought each thumbnail: an index of the browser's HTTP cache.
+ * An index of the browser's HTTP cache that records which request fetched each thumbnail.
  *
- * That cache finds a response only by its whole address, and the same thumbnails seldom share a screen twice. The index
- * holds no picture, so the browser still bounds their storage, and shows them only to the session that loaded them.
+ * The cache only finds a response by its exact URL, and the same set of thumbnails is rarely on screen twice. The index
+ * stores no images, so the browser still limits their storage and only serves them to the session that loaded them.
  */
 import { inThumbnailBatches } from "../../../lib/database.ts";
 
 interface Batch {
-  /** The address of the request. */
+  /** The request URL. */
   key: string;
   names: string[];
   loadedAtMs: number;
 }
 
-// This is the max-age of the responses, which a read of only the cache does not check.
+// The max-age of the responses. A cache-only fetch doesn't check it, so we have to.
 const FRESH_MS = 7 * 24 * 3600 * 1000;
 
-// A batch is a row or a screen of thumbnails, and its record takes up to 2.5 kB.
+// A batch is a row or a screenful of thumbnails. Each record takes up to 2.5 kB.
 const MAX_BATCHES = 2000;
 
 const newestByName = new Map<string, Batch>();
 const isRead = readIndex();
 
-/** Return the addresses of the responses that have brought any of these thumbnails. */
+/** Return the URLs of earlier requests that fetched any of these thumbnails. */
 export async function keptBatches(names: string[], { mayBeStale }: { mayBeStale: boolean }): Promise<string[]> {
   await isRead;
   const batches = names.flatMap((name) => newestByName.get(name) ?? []);
@@ -36,7 +36,7 @@ export function noteBatch(address: string, names: string[]): void {
   inThumbnailBatches("readwrite", (store) => store.put(batch));
 }
 
-/** Read what earlier visits have noted, and delete the oldest batches beyond the limit. */
+/** Load the index saved by earlier visits, and delete the oldest batches if it's over the limit. */
 async function readIndex(): Promise<void> {
   const batches = await inThumbnailBatches<Batch[]>("readonly", (store) => store.getAll()) ?? [];
   batches.sort((one, other) => one.loadedAtMs - other.loadedAtMs);

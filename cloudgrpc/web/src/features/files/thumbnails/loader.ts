@@ -1,24 +1,24 @@
 /**
- * Load the thumbnails that appear together in one request (batching). This module is the bundle thumbnails.js.
+ * Batch thumbnails that appear together into one request. This module is the thumbnails.js bundle.
  *
- * A thumbnail's name is "ID.VERSION". It comes from memory, else from a response in the browser's HTTP cache, and only
- * then from the gateway. Each is shown by an object URL.
+ * A thumbnail's name is "ID.VERSION". Thumbnails are looked up in memory, then in the browser's HTTP cache, and only
+ * then fetched from the gateway. They are displayed using object URLs.
  */
 import { keptBatches, noteBatch } from "./kept_batches.ts";
 import { recordsOf } from "./records.ts";
 
-// The gateway accepts this many in a request.
+// The gateway's limit on thumbnails per request.
 const MAX_BATCH = 32;
 
-// The tiles of a screen ask within this time of each other.
+// Batching delay. All tiles on a screen request their thumbnails within this time.
 const GATHER_MS = 20;
 
-// This many stay in memory, which is at most 4.5 MB. A picture that is being shown outlives its object URL.
+// Number of thumbnails cached in memory (at most 4.5 MB). A displayed image survives the revocation of its object URL.
 const MAX_IN_MEMORY = 500;
 
-/** The object URLs by name, the least recently used first. */
+/** Object URLs by thumbnail name, least recently used first. */
 const urls = new Map<string, string>();
-/** The callers that wait for each thumbnail. */
+/** Callbacks waiting for each thumbnail. */
 const waiting = new Map<string, ((url: string) => void)[]>();
 let gathered: string[] = [];
 
@@ -31,7 +31,7 @@ export function inMemory(name: string): string | undefined {
   return url;
 }
 
-/** Return the address of a thumbnail, or "" if it cannot be had now. */
+/** Return a thumbnail's URL, or "" if it's currently unavailable. */
 export function load(name: string, isOnline: boolean): Promise<string> {
   return new Promise((resolve) => {
     const url = inMemory(name);
@@ -54,7 +54,7 @@ async function loadGathered(isOnline: boolean): Promise<void> {
   while (names.length) download(names.splice(0, MAX_BATCH));
 }
 
-/** Take those of the `missing` thumbnails that a response in the HTTP cache has, without using the line. */
+/** Load any `missing` thumbnails from a response in the HTTP cache, without using the network. */
 async function readKept(address: string, missing: Set<string>): Promise<void> {
   try {
     const response = await fetch(address, { cache: "only-if-cached", mode: "same-origin" });
@@ -69,14 +69,14 @@ async function readKept(address: string, missing: Set<string>): Promise<void> {
 async function download(names: string[]): Promise<void> {
   const missing = new Set(names);
   try {
-    // The cache may have a response for the same names, with the errors that made this request necessary.
+    // Bypass the cache: it may have a response for the same names, containing the errors that we're retrying.
     const response = await fetch(addressOf(names), { cache: "reload" });
     if (response.ok) noteBatch(addressOf(names), names);
     for await (const { name, picture } of recordsOf(response)) {
       if (missing.delete(name)) settle(name, picture);
     }
   } catch {
-    // The line was lost, or the gateway has refused.
+    // The connection was lost, or the gateway rejected the request.
   }
   for (const name of missing) settle(name);
 }
@@ -85,7 +85,7 @@ function addressOf(names: string[]): string {
   return `/thumbnails?${names.map((name) => `id=${name}`).join("&")}`;
 }
 
-/** Answer all who wait for a thumbnail. */
+/** Resolve all pending requests for a thumbnail. */
 function settle(name: string, picture?: Uint8Array<ArrayBuffer>): void {
   const url = picture?.length ? remember(name, picture) : "";
   for (const resolve of waiting.get(name) ?? []) resolve(url);

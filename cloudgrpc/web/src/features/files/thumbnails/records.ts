@@ -1,8 +1,8 @@
-/** Read the response of GET /thumbnails while it arrives. A record is a line of JSON, and the bytes that it announces. */
+/** Streaming parser for GET /thumbnails. Each record is a JSON line followed by the number of bytes it specifies. */
 
 export interface ThumbnailRecord {
   name: string;
-  /** It is empty if the gateway has reported an error. */
+  /** Empty if the gateway reported an error. */
   picture: Uint8Array<ArrayBuffer>;
   /** False for an error, and for a picture that the gateway will replace. */
   isFinal: boolean;
@@ -10,7 +10,7 @@ export interface ThumbnailRecord {
 
 const NEWLINE = 10;
 
-/** Yield each record once it is complete. A refusal has none. */
+/** Yield each record as soon as it's complete. An error response yields nothing. */
 export async function* recordsOf(response: Response): AsyncGenerator<ThumbnailRecord> {
   if (!response.ok) return;
   const reader = response.body!.getReader();

@@ -1,4 +1,4 @@
-/** Get the small picture of a file for a component. The loader is a bundle of its own, which a first visit spares. */
+/** A hook for loading a file's thumbnail. The loader is a separate bundle to keep the first page load small. */
 import { useEffect, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
 import { loadBundle } from "../../../lib/bundles.ts";
@@ -8,11 +8,11 @@ type Loader = typeof import("./loader.ts");
 let loading: Promise<Loader> | undefined;
 let loader: Loader | undefined;
 
-/** Return the address of a version's thumbnail, "" if it has failed, and undefined until either is known. */
+/** Return the thumbnail URL for a file version, "" if loading failed, or undefined while it's loading. */
 export function useThumbnail(id: string, version: number, isWanted: boolean): string | undefined {
   const name = `${id}.${version}`;
   const [urls, setUrls] = useState<Record<string, string>>({});
-  // What failed while the line was lost gets another try.
+  // Retry thumbnails that failed to load while offline.
   useEffect(() => {
     if (isWanted && !urls[name]) load(name).then((url) => setUrls((last) => ({ ...last, [name]: url })));
   }, [name, isWanted, isOnline.value]);

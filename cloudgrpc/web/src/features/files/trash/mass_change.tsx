@@ -1,4 +1,4 @@
-/** Say that a device has deleted or overwritten a large part of the drive, and offer to undo that. */
+/** Warn that a device has deleted or overwritten a large share of the user's files, and offer to undo it. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -11,7 +11,7 @@ import { Icon } from "../../../ui/parts.tsx";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
 
-const MARGIN_MS = 60_000; // a device may add files before it deletes or overwrites the first
+const MARGIN_MS = 60_000; // a device may add files before its first deletion or overwrite
 
 export function MassChangePage(): JSX.Element {
   const work = useWork();

@@ -1,9 +1,9 @@
-/** Restore everything, or what a device has deleted. */
+/** Restore all deleted files, or only those deleted by one device. */
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 
-/** Without a moment, restore everything. `keyId`: only what this key deleted. */
+/** Restore files deleted since `since` (by default, all). With `keyId`, restore only that key's deletions. */
 export async function restoreSince(since = new Date(0).toISOString(), keyId = ""): Promise<void> {
   const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId });
   const sentences = [

@@ -1,4 +1,4 @@
-/** Put a folder back to an earlier moment, after showing what that changes. */
+/** Rewind a folder to an earlier point in time, after previewing the changes. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call, isError } from "../../../lib/api.ts";
@@ -35,10 +35,10 @@ const HEADINGS = {
   withheld: msg("Will be skipped for privacy: {what}"),
 } as const;
 
-/** The actions that change something. The others leave a file as it is. */
+/** The actions that change something. The others leave the file as it is. */
 const CHANGING: Action[] = ["trashed", "reverted", "restored", "moved"];
 
-/** Without a folder, rewind the whole drive. Only the report of a mass change suggests a moment. */
+/** Open the rewind dialog for a folder, or by default for all files. Only the mass change warning suggests a time. */
 export function showRewind(folderId = "", name = "", suggestedMs?: number): Promise<unknown> {
   return openDialog((close) => <Rewind {...{ folderId, name, suggestedMs, close }} />);
 }
@@ -54,7 +54,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
 
   const isChosen = isUndo || typed !== "";
   const load = () => {
-    // Until a moment is chosen, a preview of the last minute only finds out whether there is a rewind to undo.
+    // Until a time is chosen, preview the last minute, just to find out whether there's a rewind to undo.
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
     return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
   };
@@ -63,7 +63,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const lastRewoundAt = loaded.data?.lastRewoundAt;
   const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
 
-  // A consent holds only for the files that were shown with it.
+  // Consent only applies to the files that were listed when it was given, so reset it.
   const choose = (change: () => void) => {
     setReveal(false);
     setTrashPhotos(false);
@@ -166,7 +166,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   );
 }
 
-/** The files and folders of one action, below a heading that counts them. */
+/** The files and folders affected by one action, under a heading with their count. */
 function Changes({ preview, action }: { preview: Preview; action: Action }): JSX.Element | null {
   const count = preview.counts?.[action];
   if (!count) return null;
@@ -194,7 +194,7 @@ interface ConsentProps {
   change: (isChecked: boolean) => void;
 }
 
-/** A checkbox that lifts one of the rewind's precautions, with its danger. */
+/** A checkbox that turns off one of the rewind's safeguards, with a warning about the risk. */
 function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps): JSX.Element {
   return (
     <div class="consent">
@@ -212,12 +212,15 @@ function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps):
   );
 }
 
-/** Report a failed rewind. The usual text for a lost answer would promise that the files are unharmed. */
+/** Report a failed rewind. The usual message for a lost response would claim that the files are unharmed. */
 function Failure({ error, close }: { error: unknown; close: () => void }): JSX.Element {
   return (
     <form onSubmit={submitted(() => close())}>
       <header>
-        {/* The dialog may open while somebody types, and a space would press a focused button. */}
+        {
+          /* Focus the heading: the dialog may open while the user is typing, and a space would press a focused
+          button. */
+        }
         <h2 tabIndex={-1} autofocus>{t("The rewind may be incomplete")}</h2>
       </header>
       <div class="body">
@@ -231,7 +234,9 @@ function Failure({ error, close }: { error: unknown; close: () => void }): JSX.E
   );
 }
 
-/** Name the main button by what it does. A loss is named before a gain. */
+/**
+ * Return a label that says what the main button will do. Files being trashed take priority over files being restored.
+ */
 function effectOf(preview: Preview | undefined): string {
   const filesOf = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
   const trashed = filesOf("trashed");
@@ -248,7 +253,7 @@ async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: nu
     left = await callUntilFinished(preview, onLeft);
   } catch (error) {
     if (isError(error, "precondition_failed")) throw error;
-    // The gateway may have rewound all the same, so neither the preview nor its consents hold for a second try.
+    // The gateway may have rewound anyway, so neither the preview nor the user's consent is valid for a retry.
     closePreview();
     await openDialog((close) => <Failure error={error} close={close} />);
     return;
@@ -259,7 +264,7 @@ async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: nu
   toast(resultText(preview.counts, left), undo);
 }
 
-/** Return the number of changes that could not be made. */
+/** Call Rewind until it finishes, and return the number of changes that failed. */
 async function callUntilFinished(preview: Preview, onLeft: (count: number) => void): Promise<number> {
   const { folderId, moment, options, changeToken: ifMatch } = preview;
   let rewindId = preview.rewindId;

@@ -1,10 +1,10 @@
-/** Say how a rewind has ended, including what it has left as it was. */
+/** Describe the result of a rewind, including anything it left unchanged. */
 import type { Answers } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 
 type Counts = Answers["HistoryService/PreviewRewind"]["counts"];
 
-/** `counts` are the files and folders of the rewind's preview, by action. `failed` counts the refused changes. */
+/** `counts` has the preview's number of files and folders per action. `failed` is the number of rejected changes. */
 export function resultText(counts: Counts, failed: number): string {
   const { withheld = 0, lost = 0, kept = 0 } = counts ?? {};
   const sentences = [withheld || lost || failed ? t("Rewind partly completed.") : t("Rewind complete.")];

@@ -1,4 +1,4 @@
-/** Deleted files: bring them back, or delete them permanently. */
+/** The trash page, for restoring deleted files or deleting them permanently. */
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
@@ -50,7 +50,7 @@ async function withNextPage(trash: Trash): Promise<Trash> {
   return list.entries || !read.next ? read : withNextPage(read); // a page may be empty
 }
 
-/** What the person deleted in a shared folder can be restored, but only its owner deletes it permanently. */
+/** Users can restore what they deleted from a shared folder, but only the owner can delete it permanently. */
 function isOwn({ ownerEmail }: Trashed): boolean {
   return !ownerEmail;
 }
@@ -209,7 +209,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
   );
 }
 
-/** The latest day of deletion comes first, and within a day the order is that of a folder. */
+/** Sort by day of deletion, newest first, then by name as in a folder. */
 function byDayAndName(entries: Trashed[]): Trashed[] {
   const dayOf = ({ deletedAt = "" }: Trashed) => new Date(deletedAt).setHours(0, 0, 0, 0);
   return byName(entries, ({ name }) => name).sort((one, other) => dayOf(other) - dayOf(one));
@@ -267,7 +267,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
   );
 }
 
-/** The last deletion is undone first, so that a folder is back before the files that were deleted from it. */
+/** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */
 async function restore(entries: Trashed[]): Promise<void> {
   let folder = "";
   let displaced = 0;

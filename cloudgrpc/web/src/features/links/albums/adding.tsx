@@ -1,4 +1,4 @@
-/** The bar of a timeline in which a person chooses photos for an album. */
+/** The action bar shown on the timeline while the user selects photos for an album. */
 import type { JSX } from "preact";
 import { errorText } from "../../../lib/errors.ts";
 import { plural, t } from "../../../lib/language.ts";

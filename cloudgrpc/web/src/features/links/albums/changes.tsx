@@ -1,4 +1,4 @@
-/** Add files to an album, new or not, and take them out. */
+/** Add files to a new or existing album, and remove them from an album. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -34,7 +34,8 @@ export async function removeFromAlbum(albumId: string, fileIds: string[]): Promi
 
 function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JSX.Element {
   const [albums, work] = [useLoaded(allAlbums), useWork()];
-  const created = useRef<AlbumInfo | undefined>(undefined); // a second try after a lost line must not create a second album
+  // so that retrying after a lost connection doesn't create a second album
+  const created = useRef<AlbumInfo | undefined>(undefined);
   const dated = [...entries].sort((one, other) => dateOf(one).getTime() - dateOf(other).getTime());
   const note = copyNote(entries);
   const create = ({ name }: Record<string, string>) =>

@@ -1,4 +1,4 @@
-/** Put files into an album. An album holds only its owner's files, so those of other people are copied first. */
+/** Add files to an album. An album can only contain its owner's files, so other people's files are copied first. */
 import { call, isError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { numbered } from "../../../lib/free_names.ts";
@@ -10,7 +10,7 @@ import { changeMembers } from "../members.ts";
 /** Every released translation of `folderName`. They're listed here because only the current language is loaded. */
 const KNOWN_FOLDER_NAMES = ["Saved from others", "Photos reçues"];
 
-/** Return the sentence that announces the copies, or "" if none are needed. */
+/** Return a message saying how many photos will be copied, or "" if no copies are needed. */
 export function copyNote(entries: Entry[]): string {
   const foreign = entries.filter(isForeign);
   if (!foreign.length) return "";
@@ -24,12 +24,12 @@ export function copyNote(entries: Entry[]): string {
   );
 }
 
-/** Add the entries in this order. If a copy fails, the others are added before its error is thrown. */
+/** Add the entries in order. If a copy fails, add the remaining entries and then throw its error. */
 export async function addEntries(albumId: string, entries: Entry[]): Promise<void> {
   const foreign = entries.filter(isForeign);
   const folderId = foreign.length ? await folderForCopies() : "";
   const copyIds = new Map<Entry, string>();
-  // One copy follows the other, because two photos may want the same name.
+  // Copy one at a time, because two photos may need the same name.
   const { failed } = await forEach(foreign, async (entry) => copyIds.set(entry, await copyOnce(entry, folderId)), 1);
   const ids = entries.flatMap((entry) => isForeign(entry) ? copyIds.get(entry) ?? [] : entry.id);
   await changeMembers(albumId, "addedIds", ids);
@@ -41,7 +41,7 @@ function isForeign({ parent }: Entry): boolean {
   return parent.permission !== "own";
 }
 
-/** This folder lies outside "Photos", which the person may share with somebody else. */
+/** The folder for copies is outside "Photos", which the user may have shared with someone else. */
 function folderName(): string {
   return t("Saved from others");
 }
@@ -55,7 +55,10 @@ async function folderForCopies(): Promise<string> {
   return await drive.create("", folderName());
 }
 
-/** Return the ID of a photo's copy, reusing an earlier one. Both files of a Live Photo get the same number, if any. */
+/**
+ * Copy a photo, or reuse an earlier copy, and return its ID. Both files of a Live Photo get the same number suffix, if
+ * any.
+ */
 async function copyOnce(photo: Entry, folderId: string): Promise<string> {
   const files = withMotions([photo]);
   for (let number = 1;; number++) {
@@ -69,7 +72,9 @@ async function copyOnce(photo: Entry, folderId: string): Promise<string> {
   }
 }
 
-/** Return the ID of the equal file of this name, "" if the name is free, and undefined if something else has it. */
+/**
+ * Return the ID of an identical file with this name, "" if the name is free, or undefined if something else uses it.
+ */
 async function earlierCopy(original: Entry, folderId: string, name: string): Promise<string | undefined> {
   const existing = await lookUp(folderId, name);
   if (!existing) return "";

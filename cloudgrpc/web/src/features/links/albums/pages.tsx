@@ -1,4 +1,4 @@
-/** The page of all albums, and that of one. */
+/** The album list page and the single album page. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";

@@ -1,4 +1,4 @@
-/** Read and show albums in a list. */
+/** Fetch and display lists of albums. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { call, pages } from "../../../lib/api.ts";
@@ -11,7 +11,7 @@ import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { useThumbnail, useWasInView } from "../../files/index.ts";
 
-/** Return the albums by name. With `words`, return only those whose names have them. */
+/** Return the albums sorted by name, optionally only those whose names contain `words`. */
 export async function allAlbums(words = ""): Promise<AlbumInfo[]> {
   const found: AlbumInfo[] = [];
   for await (const { albums = [] } of pages((pageToken) => call("SharingService/ListAlbums", { pageToken, words }))) {
@@ -20,7 +20,7 @@ export async function allAlbums(words = ""): Promise<AlbumInfo[]> {
   return byName(found, ({ name }) => name);
 }
 
-/** Return the days on which an album's photos were taken, such as "14 – 16 Jun 2025", or "" if it has none. */
+/** Return the date range of an album's photos, such as "14 - 16 Jun 2025", or "" if it has none. */
 export function datesOf({ firstTakenAt, lastTakenAt }: AlbumInfo): string {
   if (!firstTakenAt) return "";
   const format = dateFormat({ day: "numeric", month: "short", year: "numeric", timeZone: "UTC" });
@@ -41,7 +41,7 @@ export function AlbumCards({ albums }: { albums: AlbumInfo[] }): JSX.Element {
   );
 }
 
-/** An album's cover, name and size, as the content of a link or a button. */
+/** An album's cover, name and item count, for use inside a link or button. */
 export function Summary({ album }: { album: AlbumInfo }): JSX.Element {
   const { name = "", coverFileId: id = "", coverVersion: version = 0, fileCount = 0, folderCount = 0, hasLink } = album;
   const cover = useRef<HTMLSpanElement>(null);

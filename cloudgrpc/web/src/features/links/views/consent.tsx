@@ -1,4 +1,4 @@
-/** Shares that wait for an answer, ended ones that computers still keep, and blocked people. */
+/** Pending shares, former shares that synced computers still have a copy of, and blocked people. */
 import type { ComponentChildren, JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -15,7 +15,7 @@ export interface Consent {
   blocked: string[];
 }
 
-const MAX_WAITING = 200; // anybody can add to them; further ones appear once these are answered
+const MAX_WAITING = 200; // anyone can add to this list; the rest appear once these are answered
 const MAX_NAMES = 3;
 
 export async function readConsent(): Promise<Consent> {

@@ -1,8 +1,9 @@
 /**
- * Share files, folders and albums by public links, and one file or folder also with people.
+ * The sharing dialog. Files, folders and albums can be shared by public link, and a single file or folder can also be
+ * shared with specific people.
  *
- * Most people want to send a link, so the dialog shows only that way until the others are asked for or in use.
- * At home a link reaches nobody elsewhere, so there the drive's own people come first.
+ * Most users want to send a link, so the other options are collapsed until they're opened or in use. On a home server,
+ * links only work on the local network, so the server's own users are listed first.
  */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -24,7 +25,7 @@ import { People, sharesOf } from "./people.tsx";
 import { Sending } from "./sending.tsx";
 
 export async function share(file: Shareable): Promise<void> {
-  // Escape must leave the field first, which saves it.
+  // On Escape, blur the field first so that its value is saved.
   const leaveField = ({ key, target }: KeyboardEvent) =>
     key === "Escape" && target instanceof HTMLInputElement && target.blur();
   await openDialog((close) => (
@@ -44,7 +45,9 @@ export async function share(file: Shareable): Promise<void> {
   refresh();
 }
 
-/** Several files have no link yet, but the server says what it allows only with a list. */
+/**
+ * Fetch the existing links. A multi-file selection has none yet, but only ListLinks returns the server's link settings.
+ */
 async function knownLinks(file: Shareable): Promise<Known> {
   if (!file.fileIds) return linksOf(file);
   const { enabled = false, maxDays = 0 } = await call("SharingService/ListLinks", { pageSize: 1 });
@@ -52,7 +55,8 @@ async function knownLinks(file: Shareable): Promise<Known> {
 }
 
 function Sharing({ file }: { file: Shareable }): JSX.Element {
-  // On a slow line, a second button may create its link while the first still waits. Both links must be listed.
+  // On a slow connection, a second button may create its link while the first is still waiting. Both links must be
+  // listed.
   const latest = useRef<Known | undefined>(undefined);
   const found = useFresh(async () => {
     const before = latest.current;
@@ -64,7 +68,8 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
   });
   latest.current = found.data;
   const shares = useFresh(async () => file.fileId ? await sharesOf(file.fileId) : []);
-  const [hidesPosition, setHidesPosition] = useState(true); // never remembered: the next link is for somebody else
+  // never remembered, because the next link is for someone else
+  const [hidesPosition, setHidesPosition] = useState(true);
   const linksExcept = (link: LinkInfo) => latest.current!.links.filter((one) => one.linkId !== link.linkId);
   const create = async (access: string) => {
     const [known, { fileId, fileIds = [] }] = [found.data!, file];
@@ -72,7 +77,7 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
     const options = { access, hidePosition: hidesPosition && !isInvitation({ access }) };
     const subject = albumId ? { albumId } : { fileId, fileIds: fileIds.slice(0, PER_CALL) };
     const { link = {} } = await call("SharingService/CreateLink", { ...subject, options });
-    // Until this has worked the link is not shown, so nobody sends one that lacks files.
+    // Don't show the link until this succeeds, so that no one sends a link with files missing.
     if (!albumId) await changeMembers(link.albumId ?? "", "addedIds", fileIds.slice(PER_CALL));
     setHidesPosition(true);
     found.set({ ...known, links: [link, ...linksExcept(link)] });
@@ -84,7 +89,8 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
   );
   const all = found.data?.links ?? [];
   const invitations = all.filter(isInvitation);
-  // The visitors of such a link can only upload. An album has no part for these links, so they stay with its others.
+  // File requests are upload-only links. Albums have no file request section, so there they're listed with the other
+  // links.
   const requests = all.filter((link) => file.isFolder && link.access === "drop");
   const links = all.filter((link) => !invitations.includes(link) && !requests.includes(link));
   const publicLinks = (
@@ -171,7 +177,7 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
       </>
     );
   }
-  // The owner must see who has access without looking for it.
+  // The owner must be able to see who has access without having to look for it.
   const isOtherWayInUse = !!shares.data?.length || invitations.length > 0 || requests.length > 0;
   return (
     <>
@@ -204,14 +210,14 @@ function HomeOnlyNote(): JSX.Element {
 }
 
 interface CreateProps {
-  /** What the new link allows. */
+  /** The new link's access level. */
   access: string;
   icon: string;
   text: string;
   create: (access: string) => Promise<unknown>;
 }
 
-/** A button that creates a link. A refusal appears directly below it, where the person is looking. */
+/** A button that creates a link. Errors appear directly below it, where the user is looking. */
 function CreateButton({ access, icon, text, create }: CreateProps): JSX.Element {
   const work = useWork();
   return (

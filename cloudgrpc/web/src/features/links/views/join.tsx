@@ -1,4 +1,4 @@
-/** The page of an invitation link. It asks first, because joining shows the person's address to others. */
+/** The invitation link page. It asks for confirmation, because joining reveals the user's email address to others. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
@@ -16,7 +16,7 @@ export function JoinPage(): JSX.Element {
   const link = useFragment();
   const [invitation, work] = [useLoaded(() => call("SharingService/GetInvitation", { link }), link), useWork()];
   const { folderId, isMember } = invitation.data ?? {};
-  // The token does not stay in the tab's history.
+  // Replace the history entry so that the token doesn't stay in the tab's history.
   const open = () => go(`/files?id=${folderId}`, { replace: true });
   const join = () => work.run(() => call("SharingService/JoinFolder", { link }).then(open));
   useEffect(() => void (isMember && open()), [isMember]);

@@ -1,4 +1,7 @@
-/** One public link or invitation link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
+/**
+ * A public link or invitation link in the sharing dialog. Options are saved as they change, so a password is never left
+ * unsaved.
+ */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -18,7 +21,7 @@ const MB = 1 << 20;
 
 let saving: Promise<unknown> = Promise.resolve();
 
-/** Wait until all changes have been answered. */
+/** Wait until the server has responded to all pending changes. */
 export function saved(): Promise<unknown> {
   return saving;
 }
@@ -38,7 +41,7 @@ export function LinkPart(
   const { linkId } = link;
   const fail = (error: unknown) => {
     setOutcome({ error });
-    setFailures((count) => count + 1); // the fields show again what is in force
+    setFailures((count) => count + 1); // resets the fields to their saved values
     if (!address.current) toast(errorText(error));
   };
   const save = (options: LinkOptions) => {
@@ -50,7 +53,7 @@ export function LinkPart(
   };
   const copy = async () => {
     address.current?.select();
-    // A browser that refuses may still copy the selection.
+    // A browser that blocks the clipboard API may still allow copying the selection.
     if (await copyLink(link) || document.execCommand("copy")) setOutcome((last) => ({ ...last, done: "copied" }));
   };
   const end = async () => {
@@ -203,7 +206,7 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
       <End until={link.until ?? ""} maxDays={maxDays} choose={(until) => save({ until })} />
       {field(t("Password"), (value) => value ? { password: value } : {}, {
         ref: password,
-        // Translators: This describes the password of a link.
+        // Translators: These placeholders describe a link's password.
         placeholder: t(link.hasPassword ? "unchanged" : "none"),
         autocapitalize: "off",
         spellcheck: false,
@@ -220,7 +223,7 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
           required: true,
           defaultValue: Math.ceil(Number(link.maxUploadBytes) / MB),
         })}
-      {/* Translators: This is a name for a link, which only its owner sees. */}
+      {/* Translators: A name for a link, visible only to its owner. */}
       {field(t("Private label"), (label) => ({ label }), { defaultValue: link.label ?? "", maxLength: 200 })}
       {link.access !== "read" && (
         <label class="check">

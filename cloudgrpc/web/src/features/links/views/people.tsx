@@ -1,4 +1,4 @@
-/** The people with whom a file is shared. */
+/** The people a file is shared with. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call, pages } from "../../../lib/api.ts";
@@ -13,7 +13,7 @@ import { submitted, useWork } from "../../../ui/forms.ts";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 
-/** Return the shares of a file, or all for "". */
+/** Return a file's shares, or all shares if `fileId` is "". */
 export async function sharesOf(fileId: string): Promise<ShareEntry[]> {
   const rows: ShareEntry[] = [];
   for await (const page of pages((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
@@ -22,7 +22,7 @@ export async function sharesOf(fileId: string): Promise<ShareEntry[]> {
   return byName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
 
-/** Return the other people of a family's drive. */
+/** Return the other users of a home server. */
 async function household(): Promise<HouseholdMember[]> {
   if (!start.isAtHome) return [];
   const { members = [] } = await call("AuthService/ListHousehold", {});
@@ -46,7 +46,8 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
   const [report, setReport] = useState<Report>({});
   const [until, setUntil] = useState("");
   const { data: members = [] } = useLoaded(household);
-  // Nobody is offered until the shares are known, because a second share would replace the terms of the first.
+  // Don't suggest anyone until the shares have loaded, because sharing again would overwrite the existing share's
+  // settings.
   const offered = members.filter(({ email }) => shares.data?.every((share) => share.sharedWithEmail !== email));
   const add = ({ email }: HouseholdMember) =>
     work.run(async () => {
@@ -159,7 +160,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
   );
 }
 
-/** Anybody can choose any name, so the label also has the user name or the address, unless the two are the same. */
+/** Anyone can choose any name, so the label includes the username or email address unless it matches the name. */
 function labelOf({ email = "", fullName = "" }: HouseholdMember): string {
   const userName = email.replace(NO_MAIL_ENDING, "");
   return userName === fullName.toLowerCase() ? fullName : `${fullName} (${userName})`;

@@ -1,4 +1,4 @@
-/** Share the folder that has one's photos. This is an ordinary share, which the other person can open as a timeline. */
+/** Share the user's photo folder. This creates a regular share, which the recipient can open as a timeline. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -12,7 +12,7 @@ import { namesIn } from "../../files/index.ts";
 import { foldersIn } from "../../files/later.ts";
 import { People, sharesOf } from "./people.tsx";
 
-// The page's backup and the import from Google Photos fill this folder.
+// The destination folder for web app backups and Google Photos imports.
 const USUAL_FOLDER = "Photos";
 
 export function sharePhotos(): Promise<unknown> {
@@ -70,10 +70,10 @@ function Members({ folderId }: { folderId: string }): JSX.Element {
   return <People fileId={folderId} shares={shares} />;
 }
 
-/** Return the top folders, and suggest the usual one, or else the one with the newest photo. */
+/** Return the top-level folders and a suggestion: the default photo folder, or the one with the newest photo. */
 async function readFolders() {
   const [all, { found = [] }] = await Promise.all([foldersIn(""), call("FileService/ListPhotos", { pageSize: 1 })]);
-  // A slip of the finger must not share the locked photos.
+  // Leave out hidden folders so that locked photos can't be shared by accident.
   const folders = all.filter(({ isHidden }) => !isHidden);
   const named = (wanted: string) => folders.find(({ name }) => name === wanted);
   const suggested = named(USUAL_FOLDER) ?? named(namesIn(found[0]?.path)[0]);

@@ -1,4 +1,4 @@
-/** The buttons that hand a link to another app. */
+/** Buttons for sending a link through another app. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
@@ -8,8 +8,9 @@ import { useWork } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 
 /**
- * `link` returns the link, and may create it first. On a slow line the browser then refuses to open another app,
- * because the press is too long ago. The second press is quick. `text` stands before the link in the message.
+ * `link` returns the link, creating it first if necessary. On a slow connection that can take so long after the click
+ * that the browser refuses to open another app. A second click works, because the link then exists. `text` goes before
+ * the link in the message.
  */
 export function Sending({ link, text }: { link: () => LinkInfo | Promise<LinkInfo>; text?: string }): JSX.Element {
   const [work, [isRefused, setRefused]] = [useWork(), useState(false)];
@@ -36,7 +37,7 @@ export function Sending({ link, text }: { link: () => LinkInfo | Promise<LinkInf
   );
 }
 
-/** Return whether the browser allowed it, like `toSheet`. */
+/** Open WhatsApp with the link. Like `toSheet`, return whether the browser allowed it. */
 function toWhatsApp(url: string, text?: string): boolean {
   const opened = open(`https://wa.me/?text=${encodeURIComponent(text ? `${text} ${url}` : url)}`);
   if (opened) opened.opener = null;

@@ -1,4 +1,4 @@
-/** What others share with the person, and what the person shares. */
+/** The Shared page: items shared with the user and by the user. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Answers, call, isError, pages } from "../../../lib/api.ts";
@@ -42,7 +42,7 @@ export function SharedPage(): JSX.Element {
   );
 }
 
-/** Read again when the top folder's stamp changes, which it does with each share given or received. */
+/** Reload when the root folder's change token changes, as it does whenever a share is created or received. */
 function useChanges(reload: () => unknown): void {
   const [known, [firstLook]] = [useRef<string | undefined>(""), useState(looks.value)];
   useEffect(() => {
@@ -53,7 +53,7 @@ function useChanges(reload: () => unknown): void {
         known.current = stamp;
       },
       (error) => {
-        // The person declined to sign in again. Asking at each look would send a mail each time.
+        // The user declined to sign in again. Stop polling, or every poll would prompt them and send another email.
         if (isError(error, "session_ended")) known.current = undefined;
       },
     );
@@ -186,7 +186,7 @@ function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
   return byName([...files.values()], ({ name }) => name);
 }
 
-/** A shared file, then its links and the people who can open it. */
+/** A shared file, followed by its links and the people who have access. */
 function GivenRow(
   { file, end, reload }: { file: SharedFile; end: (share: Given) => void; reload: () => void },
 ): JSX.Element {

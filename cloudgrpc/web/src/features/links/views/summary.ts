@@ -13,7 +13,7 @@ const STATES: Record<string, Message> = {
   all_suspended: msg("disabled by an admin"),
 };
 
-/** Return a link's state, limits and use in one line. */
+/** Return a one-line summary of a link's state, limits and usage. */
 export function summaryOf(link: LinkInfo): string {
   const { access, until, maxDownloads } = link;
   const [state, done] = [STATES[link.state ?? ""], Number(link.downloads ?? 0)];

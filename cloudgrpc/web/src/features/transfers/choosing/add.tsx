@@ -1,4 +1,4 @@
-/** The menu of "Add". */
+/** The "Add" menu. */
 import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { t } from "../../../lib/language.ts";
 import { go } from "../../../lib/router.ts";

@@ -1,4 +1,4 @@
-/** Let a person choose files on their device. */
+/** Let the user choose files on their device. */
 import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -9,22 +9,22 @@ import type { Target, UploadItem } from "../upload.ts";
 
 export type Kind = "files" | "photos" | "folder" | "camera";
 
-/** This sees the files that a person has given, and calls `upload` unless it has a better use for them. */
+/** A hook that receives the files the user added, and calls `upload` unless it handles them itself. */
 type Screen = (items: UploadItem[], upload: () => void) => void;
 
 let screen: Screen = (_items, upload) => upload();
 
-/** Set the screen for all given files. It belongs to a feature that this one must not import. */
+/** Set the interceptor for all added files. It's injected because we must not import the feature it's from. */
 export function screenUploads(given: Screen): void {
   screen = given;
 }
 
-/** Upload files that were chosen, dropped or pasted. `emptyFolders`: paths of folders without files. */
+/** Upload files that were chosen, dropped or pasted. `emptyFolders` lists the paths of empty folders. */
 export function give(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
   screen(items, () => addFiles(items, target, emptyFolders));
 }
 
-/** Let the person choose files, a folder or a photo for the current folder. */
+/** Let the user choose files or a folder, or take a photo, to upload to the current folder. */
 export async function chooseFiles(kind: Kind): Promise<void> {
   const place = currentDestination();
   if (place.refusal) return toast(place.refusal);
@@ -32,7 +32,7 @@ export async function chooseFiles(kind: Kind): Promise<void> {
   if (files.length) give(files.map(itemOf), place);
 }
 
-/** Ask for one file again that has changed since. */
+/** Ask the user to choose a file again, because it has changed since it was added. */
 export async function chooseAgain(name: string): Promise<File | undefined> {
   const [file] = await chosen("files", false);
   if (file && file.name !== name) toast(t("“{name}” isn't the file you were uploading.", { name: file.name }));
@@ -44,20 +44,20 @@ export function itemOf(file: File): UploadItem {
   return { file, path: file.webkitRelativePath || momentName(file.name, at) };
 }
 
-/** Open the device's own dialog. Returns nothing if the person cancels it. */
+/** Open the device's file picker. Returns an empty list if the user cancels. */
 export function chosen(kind: Kind, isMultiple = true): Promise<File[]> {
   const input = document.createElement("input");
   input.type = "file";
   input.hidden = true;
   input.multiple = isMultiple && kind !== "camera";
   if (kind === "folder" && canChooseFolder()) input.webkitdirectory = true;
-  // With `accept`, Android opens its picker of photos, which removes their positions.
+  // If `accept` is set, Android opens its photo picker, which strips the location from photos.
   if (kind === "photos" && !/Android/.test(navigator.userAgent)) input.accept = "image/*,video/*";
   if (kind === "camera") {
     input.accept = "image/*";
     input.setAttribute("capture", "environment");
   }
-  document.body.append(input); // Safari forgets inputs that are nowhere
+  document.body.append(input); // Safari loses inputs that aren't in the document
   return new Promise((resolve) => {
     const done = () => {
       input.remove();

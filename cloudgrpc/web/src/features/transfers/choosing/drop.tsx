@@ -1,4 +1,4 @@
-/** Files that are dropped on the page, or pasted into it. */
+/** Upload files that are dropped on the page or pasted into it. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -11,7 +11,7 @@ import { collect, entriesOf } from "./dropped.ts";
 
 const isOver = signal(false);
 
-/** Shows where files go while they are held over the page. */
+/** Show the destination folder while files are being dragged over the page. */
 export function DropPlace(): JSX.Element | null {
   useEffect(watch, []);
   if (!isOver.value) return null;
@@ -33,7 +33,7 @@ function watch(): () => void {
     event.preventDefault();
     event.dataTransfer.dropEffect = currentDestination().refusal ? "none" : "copy";
     isOver.value = true;
-    // Browsers repeat this event while something is held over the page, but tell nobody when it has left.
+    // Browsers fire this event repeatedly during a drag, but don't report when the drag leaves the page.
     clearTimeout(timer);
     timer = setTimeout(() => isOver.value = false, 600);
   };

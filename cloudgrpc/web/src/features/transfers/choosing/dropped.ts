@@ -1,16 +1,16 @@
-/** Read what was dropped or pasted: files, and folders with everything in them. */
+/** Read dropped or pasted files and folders, recursively. */
 import { joined, momentName } from "../names.ts";
 import type { UploadItem } from "../upload.ts";
 
 export interface Dropped {
   items: UploadItem[];
-  /** Paths of folders without anything in them. */
+  /** The paths of empty folders. */
   emptyFolders: string[];
-  /** Names of what the browser may not read. */
+  /** The names of entries that the browser isn't allowed to read. */
   unreadable: string[];
 }
 
-/** Browsers empty the data after the event, so this must not wait for anything. */
+/** Return the dropped entries. This must be synchronous, because browsers clear the data after the event. */
 export function entriesOf({ items, files }: DataTransfer): (FileSystemEntry | File)[] {
   const entries = [...items].filter(({ kind }) => kind === "file").map((item) =>
     item.webkitGetAsEntry?.() ?? item.getAsFile()
@@ -50,7 +50,7 @@ function fileOf(entry: FileSystemFileEntry): Promise<File> {
 async function childrenOf(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
   const reader = folder.createReader();
   const all: FileSystemEntry[] = [];
-  while (true) { // a browser may give them a hundred at a time
+  while (true) { // browsers may return only 100 entries at a time
     const some = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
     if (!some.length) return all;
     all.push(...some);

@@ -1,15 +1,15 @@
-/** Let the server copy a content that the person's drive has already, instead of sending it. */
+/** Skip uploading content that's already in the user's drive, by asking the server to copy it instead. */
 import { call } from "../../../lib/api.ts";
 import { metadataOf } from "../sending/metadata.ts";
 import type { Stored } from "../sending/tus.ts";
 import type { Upload } from "../upload.ts";
 import { inWorker } from "./reading.ts";
 
-const MIN_BYTES = 32 << 10; // a smaller file is sent sooner than two calls are answered
-const MIN_TWIN_BYTES = 256 << 10; // smaller files often have equal sizes, and travel faster together
-export const MAX_ASKED = 500; // files in one call
+const MIN_BYTES = 32 << 10; // smaller files upload faster than two requests take
+const MIN_TWIN_BYTES = 256 << 10; // smaller files often match in size, and are faster in a group
+export const MAX_ASKED = 500; // files per request
 
-/** Find the uploads that are worth hashing: the drive has something of their size, or gets it from an earlier one. */
+/** Flag the uploads worth hashing: those whose size matches a stored file or an earlier upload in the list. */
 export async function suspectKnown(uploads: Upload[]): Promise<void> {
   const large = uploads.filter(({ file }) => file.size >= MIN_BYTES);
   const sizes = [...new Set(large.map(({ file }) => file.size))];
@@ -25,7 +25,11 @@ export async function suspectKnown(uploads: Upload[]): Promise<void> {
   }
 }
 
-/** Return the stored file, or undefined if it must be sent. Raises: ApiError. */
+/**
+ * Ask the server to copy existing content. Returns the stored file, or undefined if it has to be uploaded.
+ *
+ * Raises: ApiError.
+ */
 export async function copyKnown(upload: Upload, parentId: string, signal: AbortSignal): Promise<Stored | undefined> {
   const checksum = await inWorker("checksum", upload.file).catch(() => undefined);
   signal.throwIfAborted();

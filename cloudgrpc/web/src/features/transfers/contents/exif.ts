@@ -1,13 +1,13 @@
-/** Carry the EXIF of a photo over to its smaller copy, which a canvas writes without date, camera and position. */
+/** Copy a photo's EXIF data to its downscaled copy. A canvas doesn't preserve the date, camera or location. */
 
 const [START, APP1, SCAN] = [0xffd8, 0xffe1, 0xffda];
 const EXIF = 0x45786966; // "Exif"
-const TIFF_AT = 10; // in the segment: after its marker, its length and "Exif\0\0"
+const TIFF_AT = 10; // offset in the segment, after the marker, length and "Exif\0\0"
 const [ORIENTATION, DETAILS, WIDTH, HEIGHT] = [0x112, 0x8769, 0xa002, 0xa003];
 const [THUMBNAIL_AT, THUMBNAIL_BYTES] = [0x201, 0x202];
 const [SHORT, ENTRY_BYTES] = [3, 12];
 
-/** Return the EXIF segment in the first bytes of a JPEG, if there is a complete one. */
+/** Return the EXIF segment from the first bytes of a JPEG, if they contain a complete one. */
 export function exifOf(head: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
   const view = new DataView(head.buffer, head.byteOffset, head.length);
   if (head.length < 2 || view.getUint16(0) !== START) return;
@@ -20,7 +20,11 @@ export function exifOf(head: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
   }
 }
 
-/** Return an upright JPEG with the EXIF of its original. Raises: RangeError if the orientation cannot be corrected. */
+/**
+ * Add the original's EXIF data to a JPEG copy that's already upright.
+ *
+ * Raises: RangeError if the orientation can't be corrected.
+ */
 export function withExif(copy: Blob, exif: Uint8Array<ArrayBuffer>, width: number, height: number): Blob {
   const tiff = new Tiff(exif);
   const main = tiff.long(4);
@@ -30,18 +34,21 @@ export function withExif(copy: Blob, exif: Uint8Array<ArrayBuffer>, width: numbe
     const details = tiff.get(main, DETAILS);
     tiff.set(details, WIDTH, width);
     tiff.set(details, HEIGHT, height);
-    // The camera's own thumbnail is not turned, and takes up to 64 kB.
+    // Drop the embedded thumbnail: it isn't rotated, and takes up to 64 kB.
     const next = tiff.unlink(main);
     const [at, bytes] = [THUMBNAIL_AT, THUMBNAIL_BYTES].map((tag) => tiff.get(next, tag));
     if (at && TIFF_AT + at + bytes === length) length -= bytes;
   } catch {
-    // Cameras write damaged offsets. The date may be readable all the same.
+    // Some cameras write corrupt offsets. The date may still be readable.
   }
   new DataView(exif.buffer).setUint16(2, length - 2);
   return new Blob([copy.slice(0, 2), exif.slice(0, length), copy.slice(2)], { type: copy.type });
 }
 
-/** The numbers in the tables of an EXIF segment. A table is named by its offset, and 0 is none. */
+/**
+ * Reads and writes numeric values in the tables of an EXIF segment. A table is identified by its offset, and 0 means no
+ * table.
+ */
 class Tiff {
   private readonly view: DataView;
   private readonly isLittle: boolean;
@@ -65,7 +72,7 @@ class Tiff {
     if (at) this.view[this.short(at + 2) === SHORT ? "setUint16" : "setUint32"](at + 8, value, this.isLittle);
   }
 
-  /** Make a table the last one, and return the one that followed it. */
+  /** Cut the chain of tables after `table`, and return the offset of the table that followed it. */
   unlink(table: number): number {
     const at = table + 2 + this.short(table) * ENTRY_BYTES;
     const next = this.long(at);

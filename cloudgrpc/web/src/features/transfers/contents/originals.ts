@@ -1,4 +1,4 @@
-/** Tell the server which photos of this device it has got, so that no backup reads or sends them again. */
+/** Record on the server which of this device's photos were uploaded, so that backups don't read or send them again. */
 import { call, type Requests } from "../../../lib/api.ts";
 import { isPhoto } from "../../../lib/kinds.ts";
 import { persistently } from "../sending/persistence.ts";
@@ -10,7 +10,7 @@ import { inWorker } from "./reading.ts";
 const unrecorded: NonNullable<Requests["UploadService/RecordBackup"]["files"]> = [];
 let recording = Promise.resolve();
 
-/** Record a finished upload. If that fails, the next backup finds the file by its checksum. */
+/** Record a finished upload. If this fails, the next backup will match the file by its checksum. */
 export async function recordOriginal({ file, original }: Upload, stored: Stored): Promise<void> {
   const mark = original?.mark ?? (isPhoto(file) && await inWorker("mark", file).catch(() => ""));
   if (!mark) return;

@@ -1,4 +1,4 @@
-/** Let the worker read a file. */
+/** Run file-reading jobs in the web worker. */
 import { lostLine } from "../../../lib/api.ts";
 import { workerAddress } from "../../../lib/scripts.ts";
 import type { Jobs } from "./worker.ts";
@@ -7,7 +7,11 @@ let worker: Worker | undefined;
 let count = 0;
 const waiting = new Map<number, { resolve(result: never): void; reject(error: Error): void }>();
 
-/** Return the result of a job, or undefined if the file cannot be read. Raises: ApiError if the worker did not load. */
+/**
+ * Run a job in the worker and return its result, or undefined if the file can't be read.
+ *
+ * Raises: ApiError if the worker failed to load.
+ */
 export function inWorker<Job extends keyof Jobs>(
   job: Job,
   file: File,

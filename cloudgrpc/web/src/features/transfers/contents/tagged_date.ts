@@ -1,32 +1,33 @@
 /**
- * Find the earliest moment at which a gallery could place a photo or video, judging by its tags.
+ * Find the earliest date that a gallery app might show for a photo or video, based on its metadata tags.
  *
- * Galleries differ in which tag they prefer, and a date that is too early does no harm here. So this parses no picture
- * format. It searches the bytes for dates as EXIF, XMP and QuickTime write them in ASCII, and takes the earliest.
+ * Galleries prefer different tags, and a date that's too early is harmless here. So instead of parsing image formats,
+ * this module scans the bytes for ASCII dates in EXIF, XMP and QuickTime format, and takes the earliest.
  */
 
-// An EXIF segment has at most 64 kB, so the first step finds the date of a camera's JPEG.
+// An EXIF segment is at most 64 kB, so the first block is enough to find the date in a camera JPEG.
 const STEP_BYTES = 80 << 10;
-// Steps overlap, so that each date lies completely within one of them.
+// Blocks overlap so that every date fits entirely within one block.
 const OVERLAP_BYTES = 64;
-// JPEG and PNG have their tags before their pixels. HEIC, WebP and TIFF may have them anywhere.
+// In JPEG and PNG, the tags come before the pixel data. In HEIC, WebP and TIFF, they can be anywhere.
 const HEAD_BYTES = 256 << 10;
 const MAX_SEARCHED_BYTES = 64 << 20;
 
 // MP4 counts seconds from 1904.
 const MP4_EPOCH_MS = Date.UTC(1904, 0, 1);
 const BOX_HEADER_BYTES = 16;
-// A video has a handful of boxes at its top level. A fragmented one has more, but its "moov" comes first.
+// A video has only a few top-level boxes. A fragmented video has more, but its "moov" box comes first.
 const MAX_BOXES = 64;
 
-// This matches "2019:02:14 10:30" of EXIF, and "2019-02-14T10:30" of XMP and QuickTime.
+// Matches "2019:02:14 10:30" (EXIF) and "2019-02-14T10:30" (XMP and QuickTime).
 const DATE = /((?:19|20)\d\d)[:-](0[1-9]|1[0-2])[:-](0[1-9]|[12]\d|3[01])[ T]([01]\d|2[0-3]):([0-5]\d)/g;
 
 const latin1 = new TextDecoder("latin1");
 
 /**
- * Return what the camera's clock showed, in milliseconds as if that were UTC, or Infinity if the file has no date.
- * Raises: DOMException if it is unreadable.
+ * Return the camera's clock time in milliseconds, treated as UTC, or Infinity if the file has no date.
+ *
+ * Raises: DOMException if the file is unreadable.
  */
 export async function taggedDate(file: Blob): Promise<number> {
   const start = await textOf(file.slice(0, BOX_HEADER_BYTES));
@@ -36,7 +37,7 @@ export async function taggedDate(file: Blob): Promise<number> {
   return searchDates(file.slice(0, hasTagsFirst ? HEAD_BYTES : MAX_SEARCHED_BYTES));
 }
 
-/** Return the earliest date in the first step of the content that has any. */
+/** Return the earliest date in the first block that contains any dates. */
 async function searchDates(content: Blob): Promise<number> {
   for (let start = 0; start < content.size; start += STEP_BYTES) {
     const text = await textOf(content.slice(start, start + STEP_BYTES + OVERLAP_BYTES));
@@ -48,25 +49,25 @@ async function searchDates(content: Blob): Promise<number> {
   return Infinity;
 }
 
-/** Return the time in a movie's header. It should be UTC, but some cameras write their local time. */
+/** Return the creation time from a movie header. It should be UTC, but some cameras write local time. */
 async function creationTime(movie: Blob): Promise<number> {
   const header = await findBox(movie, "mvhd");
   if (!header || header.size < 12) return Infinity;
-  // A byte for the version and three for flags come first. Version 1 has times of 64 bits.
+  // The header starts with one version byte and three flag bytes. Version 1 uses 64-bit times.
   const fields = new DataView(await header.slice(0, 12).arrayBuffer());
   const seconds = fields.getUint8(0) === 1 ? uint64(fields, 4) : fields.getUint32(4);
   const createdMs = MP4_EPOCH_MS + seconds * 1000;
-  // Messengers erase the time by writing 0, and Android ignores all times up to 1970.
+  // Messaging apps erase the time by writing 0, and Android ignores all times up to 1970.
   return createdMs > 0 ? createdMs : Infinity;
 }
 
-/** Return the content of the first box of a type in MP4's sequence of boxes. Each begins with its size and type. */
+/** Return the content of the first MP4 box of the given type. Each box starts with its size and type. */
 async function findBox(boxes: Blob, type: string): Promise<Blob | undefined> {
   let start = 0;
   for (let count = 0; count < MAX_BOXES && start + BOX_HEADER_BYTES <= boxes.size; count++) {
     const header = await boxes.slice(start, start + BOX_HEADER_BYTES).arrayBuffer();
     const fields = new DataView(header);
-    // The size 1 means that a size of 64 bits follows the type, and 0 that the box takes the rest of the file.
+    // Size 1 means that a 64-bit size follows the type. Size 0 means that the box extends to the end of the file.
     const isLarge = fields.getUint32(0) === 1;
     const size = (isLarge ? uint64(fields, 8) : fields.getUint32(0)) || boxes.size - start;
     if (latin1.decode(header.slice(4, 8)) === type) return boxes.slice(start + (isLarge ? 16 : 8), start + size);

@@ -1,21 +1,23 @@
-/** The bundle worker.js: it hashes, dates and shrinks files beside the page, which would otherwise freeze. */
+/**
+ * The entry point of worker.js. It hashes, dates and downscales files off the main thread, so the page doesn't freeze.
+ */
 import { createBLAKE3 } from "hash-wasm";
 import { exifOf, withExif } from "./exif.ts";
 import { taggedDate } from "./tagged_date.ts";
 
 const SAMPLE_BYTES = 4 << 10;
 const READ_BYTES = 4 << 20;
-const SMALLER_PIXELS = 3_000_000; // enough for a print of 10 by 15 cm
+const SMALLER_PIXELS = 3_000_000; // enough for a 10 x 15 cm print
 const THUMBNAIL_PIXELS = 320 * 240;
 const SMALLER_QUALITY = 0.8;
-const HEAD_BYTES = 256 << 10; // a JPEG has its EXIF near its beginning
+const HEAD_BYTES = 256 << 10; // EXIF data is near the start of a JPEG
 
 const JOBS = { mark, checksum, taggedDate, shrink, thumbnail };
 export type Jobs = typeof JOBS;
 
 const marking = createBLAKE3();
 
-/** Return what an unchanged file is recognized by: its name, size and time, and samples of its content. */
+/** Return a quick hash that identifies an unchanged file by its name, size, time and content samples. */
 async function mark(file: File): Promise<string> {
   const starts = [0, Math.floor(file.size / 2), Math.max(0, file.size - SAMPLE_BYTES)];
   const samples = await new Blob(starts.map((start) => file.slice(start, start + SAMPLE_BYTES))).arrayBuffer();
@@ -31,7 +33,7 @@ async function checksum(file: File): Promise<string> {
   return `blake3:${hash.digest()}`;
 }
 
-/** Return an upright, smaller copy of a JPEG, with its EXIF. */
+/** Return an upright, downscaled copy of a JPEG, with the original's EXIF data. */
 async function shrink(file: File): Promise<Blob> {
   const { jpeg, width, height } = await scaledInTurn(file, SMALLER_PIXELS);
   const exif = exifOf(new Uint8Array(await file.slice(0, HEAD_BYTES).arrayBuffer()));

@@ -1,4 +1,7 @@
-/** Uploads that a reload, a closed browser or another device left unfinished. They continue with the same files. */
+/**
+ * Uploads that were interrupted by a reload or a closed browser, or left unfinished on another device. They resume when
+ * the user chooses the same files again.
+ */
 import { signal } from "@preact/signals";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
@@ -18,18 +21,18 @@ import { forget, openTabs, recall, remember, type Remembered } from "./memory.ts
 
 export type CutOff = Omit<Remembered, "key" | "userId" | "tab" | "stored" | "at"> & { key: string | undefined };
 
-const STILL_MS = 120_000; // without progress for this long, no other device is sending an upload
+const STILL_MS = 120_000; // after this long without progress, no other device is still uploading
 
 export const cutOff = signal<CutOff[]>([]);
 
-/** Find what is unfinished: in this browser's memory at once, and what other devices left after two minutes. */
+/** Find interrupted uploads: this browser's immediately, and those from other devices after two minutes. */
 export async function findCutOff(): Promise<void> {
   const userId = account.value?.userId;
   if (!userId) return;
   const [all, tabs] = [await recall(userId), await openTabs()];
   const own = all.filter(({ tab }) => !tabs.has(tab));
   const open = own.filter(({ stored }) => !stored);
-  // What is done is remembered only beside something that is not.
+  // Records of finished uploads are only kept while there are also unfinished ones.
   if (!open.length) await forget(own.map(({ key }) => key));
   cutOff.value = open;
   const known = new Set(all.map(({ fingerprint }) => fingerprint));
@@ -40,7 +43,7 @@ export async function findCutOff(): Promise<void> {
   if (account.value?.userId === userId && still.length) cutOff.value = [...cutOff.value, ...still];
 }
 
-/** Return the server's unfinished uploads that a page began, by their ID and the time until which they are kept. */
+/** Return the server's unfinished uploads that the web app started, keyed by ID and expiry time. */
 async function unfinished(known: Set<string>): Promise<Map<string, CutOff>> {
   const found = new Map<string, CutOff>();
   for (let pageToken = "";;) {
@@ -66,12 +69,12 @@ async function unfinished(known: Set<string>): Promise<Map<string, CutOff>> {
   }
 }
 
-/** What to choose again: the names of files, and of folders that were given as a whole. */
+/** Return the names the user needs to choose again: single files, and folders that were added as a whole. */
 export function namesOf(uploads: readonly CutOff[]): string[] {
   return [...new Set(uploads.map(({ path }) => path.split("/")[0]))];
 }
 
-/** Let the person choose the same files again, and continue those that are the same. */
+/** Let the user choose the files again, and resume the uploads whose files match. */
 export async function continueCutOff(): Promise<void> {
   const isFolder = cutOff.value.some(({ path }) => path.includes("/"));
   const items = (await chosen(isFolder ? "folder" : "files")).map(itemOf);
@@ -98,7 +101,7 @@ export async function continueCutOff(): Promise<void> {
   next();
 }
 
-/** Forget them, also on the server, where they take storage. */
+/** Discard the interrupted uploads, including on the server, where they use storage. */
 export async function dropCutOff(): Promise<void> {
   const uploads = cutOff.value;
   cutOff.value = [];

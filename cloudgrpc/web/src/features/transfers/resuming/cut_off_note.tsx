@@ -1,4 +1,4 @@
-/** The note that asks for files again whose uploads were cut off. */
+/** The banner that asks the user to choose files again after their uploads were interrupted. */
 import type { JSX } from "preact";
 import { plural, t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
@@ -9,7 +9,7 @@ import { continueCutOff, cutOff, dropCutOff, namesOf } from "./cut_off.ts";
 
 const MAX_NAMES = 5;
 
-/** One line, and only above folders. */
+/** Show a one-line banner, only on folder pages. */
 export function CutOffNote(): JSX.Element | null {
   const n = cutOff.value.length;
   if (!n || !["files", "shared"].includes(address.value.place)) return null;

@@ -1,29 +1,31 @@
-/** Recognize a file that was given before. */
+/** Recognise a file that was added before. */
 
 /** What is known about a file without reading it. */
 export interface About {
-  /** Its place below the folder that it goes to. */
+  /** The path relative to the destination folder. */
   path: string;
   size: number;
-  /** When it was changed, in milliseconds. */
+  /** The modification time, in milliseconds. */
   time: number;
 }
 
 /**
- * Return a short text that is the same whenever the same unchanged file is given again. The server keeps it with an
- * unfinished upload. `crypto.subtle` is missing on plain HTTP, and nobody gains anything by a collision.
+ * Return a short string that stays the same whenever the same unchanged file is added again.
+ *
+ * The server stores it with an unfinished upload. The hash isn't cryptographic, because `crypto.subtle` isn't available
+ * over plain HTTP and a collision wouldn't benefit anyone.
  */
 export function fingerprintOf({ path, size, time }: About): string {
   const text = `${path.normalize("NFC")}\n${size}\n${time}`;
   return `web-${hash(text, 1)}${hash(text, 2)}`;
 }
 
-/** Whether an upload was begun by this page, not by the shell or another program. */
+/** Check whether an upload was started by the web app, rather than the shell or another program. */
 export function isOurs(fingerprint: string): boolean {
   return fingerprint.startsWith("web-");
 }
 
-/** FNV-1a with a seed, twice 32 bits. */
+/** Compute a seeded FNV-1a hash, as two 32-bit halves. */
 function hash(text: string, seed: number): string {
   let [low, high] = [0x811c9dc5 ^ seed, 0x01000193 * seed];
   for (let at = 0; at < text.length; at++) {

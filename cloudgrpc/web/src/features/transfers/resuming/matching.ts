@@ -1,4 +1,4 @@
-/** Find the files of unfinished uploads among those that were given again. */
+/** Match the files that the user chose again to their unfinished uploads. */
 import { nameOf } from "../names.ts";
 import type { UploadItem } from "../upload.ts";
 import { fingerprintOf } from "./fingerprint.ts";
@@ -11,8 +11,9 @@ export interface Earlier {
 }
 
 /**
- * Return the file for each upload that has one. It is the same by its fingerprint, or by name, size and time if
- * somebody chose the files of a folder one by one.
+ * Map each upload to its matching file, if there is one.
+ *
+ * Files match by fingerprint, or by name, size and time in case the user chose a folder's files individually.
  */
 export function match<T extends Earlier>(items: readonly UploadItem[], earlier: readonly T[]): Map<T, UploadItem> {
   const byPrint = new Map(items.map((item) => [printOf(item), item]));

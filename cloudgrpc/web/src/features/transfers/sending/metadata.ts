@@ -1,4 +1,4 @@
-/** Describe an upload for the calls that take JSON. */
+/** Upload metadata for the requests that take JSON. */
 import type { Requests } from "../../../lib/api.ts";
 import type { Upload } from "../upload.ts";
 import { modifiedNsOf } from "./file_time.ts";

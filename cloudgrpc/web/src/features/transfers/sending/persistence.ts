@@ -1,8 +1,8 @@
-/** Wait for the server instead of failing. */
+/** Keep retrying while the server is unavailable, instead of failing. */
 import { isOnline } from "../../../lib/api.ts";
 import { recoveryFrom } from "./recovery.ts";
 
-/** Do something as soon as the server can, however long that takes. */
+/** Run `work`, retrying until the server is available, however long that takes. */
 export async function persistently<T>(work: () => Promise<T>): Promise<T> {
   for (let tries = 0;; tries++) {
     try {

@@ -1,17 +1,17 @@
-/** Decide how an upload goes on after an error. */
+/** Decide how an upload recovers from an error. */
 import { ApiError } from "../../../lib/api.ts";
 
 export type Recovery =
   /** Wait for the connection. */
   | { how: "offline" }
-  /** Try again after some seconds, without asking anybody. */
+  /** Retry automatically after a delay. */
   | { how: "later"; afterS: number }
-  /** Wait until there is storage. */
+  /** Wait for free storage. */
   | { how: "full" }
-  /** A person has to decide. */
+  /** The user has to decide what to do. */
   | { how: "failed" };
 
-/** Troubles of the server that usually pass. */
+/** Server errors that are usually temporary. */
 const PASSING = new Set([
   "call_too_slow",
   "copies_unreachable",
@@ -36,7 +36,7 @@ const PASSING = new Set([
 const TRIES = 6;
 const LONGEST_S = 30;
 
-/** `tries`: how many failed before this one, without progress in between. */
+/** Choose how to recover from an error. `tries` counts the earlier failures since the last progress. */
 export function recoveryFrom(error: unknown, tries: number): Recovery {
   if (!(error instanceof ApiError)) return { how: "failed" };
   if (error.isOffline) return { how: "offline" };

@@ -1,18 +1,20 @@
-/** Decide how many files are sent at once. */
+/** Decide how many files are uploaded concurrently. */
 import { CHUNK_BYTES } from "./tus.ts";
 
-const AT_ONCE = 4; // browsers open six connections to a server, and the page needs some for itself
+const AT_ONCE = 4; // browsers allow six connections per server, and the app needs some too
 const AHEAD_S = 3;
 const FAST_BYTES_PER_S = 4 << 20;
 
-/** Small files go in one request each. Of larger ones, the server keeps what has arrived. */
+/** Check whether a file is sent in a single request. For larger files, the server keeps partial uploads. */
 export function isSmall(size: number): boolean {
   return size <= CHUNK_BYTES;
 }
 
 /**
- * Return whether a file may start beside others. On a slow line, files go one after another, because a lost connection
- * costs all that are half sent. But a small file never waits for a large one.
+ * Return whether a file may start while others are uploading.
+ *
+ * On a slow connection, files are sent one at a time, because a dropped connection loses every half-sent file. However,
+ * a small file never waits for a large one.
  */
 export function mayStart(size: number, running: readonly number[], bytesPerS: number): boolean {
   if (running.length >= AT_ONCE) return false;

@@ -1,4 +1,4 @@
-/** Send one file, small or large, and remember how far it got. */
+/** Upload a single file of any size, and save its progress. */
 import { account } from "../../../lib/session.ts";
 import { copyKnown } from "../contents/deduplication.ts";
 import { pace, speed, touch } from "../list.ts";
@@ -11,7 +11,11 @@ import { isSmall } from "./scheduling.ts";
 import { transmitter } from "./transmit.ts";
 import { sendByTus, type Stored, type Transmit } from "./tus.ts";
 
-/** Raises: ApiError, and what `signal` was aborted with. */
+/**
+ * Upload a file and return the stored result.
+ *
+ * Raises: ApiError, or the abort reason of `signal`.
+ */
 export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<Stored> {
   const parentId = await upload.batch.folders.idOf(folderOf(upload.path));
   const { rules } = upload.batch;
@@ -34,7 +38,7 @@ export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<S
   return stored;
 }
 
-/** Return what identifies an upload in this browser's memory. */
+/** Return the key of an upload's saved record in this browser. */
 export function keyOf({ batch, fingerprint }: Upload): string {
   return [account.value?.userId, batch.target.folderId, fingerprint].join(" ");
 }

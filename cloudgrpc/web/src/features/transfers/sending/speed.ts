@@ -1,10 +1,10 @@
-/** How fast bytes leave, as an average of the last seconds. */
+/** Upload speed, as a moving average over the last few seconds. */
 
 const WINDOW_MS = 10_000;
 const STEP_MS = 500;
 
 export class Speed {
-  /** Steps of half a second, each with its start and what it brought. */
+  /** Half-second buckets, each with its start time and total amount. */
   private steps: { at: number; amount: number }[] = [];
 
   add(amount: number, now = Date.now()): void {
@@ -14,7 +14,7 @@ export class Speed {
     while (this.steps.length && now - this.steps[0].at > WINDOW_MS) this.steps.shift();
   }
 
-  /** Per second; 0 until there is enough to tell. */
+  /** Return the rate per second, or 0 until there's enough data. */
   perSecond(now = Date.now()): number {
     const known = this.steps.filter(({ at }) => now - at <= WINDOW_MS);
     const seconds = known.length ? (now - known[0].at) / 1000 : 0;

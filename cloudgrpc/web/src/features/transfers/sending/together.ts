@@ -1,4 +1,4 @@
-/** Send many tiny files with one request: a thousand requests take a minute, and these take seconds. */
+/** Upload many tiny files in one request. A thousand separate requests take a minute, but grouped they take seconds. */
 import { type Answers, ApiError, bodyOf, send } from "../../../lib/api.ts";
 import { FileChanged } from "../failures.ts";
 import { pace, speed } from "../list.ts";
@@ -9,13 +9,14 @@ import { metadataOf } from "./metadata.ts";
 import type { Stored } from "./tus.ts";
 
 const MAX_FILES = 64;
-const MAX_BYTES = 600 << 10; // the server takes 1 MiB of JSON, in which content is a third longer
+const MAX_BYTES = 600 << 10; // the server accepts 1 MiB of JSON, and base64 adds a third
 const MIN_BYTES = 16 << 10;
 const AHEAD_S = 0.15;
 
 /**
- * Return the uploads to send with the first one, in their order. On a slow line, only the smallest are worth it,
- * because their content gets a third longer.
+ * Return a group of uploads to send in one request, in order, starting with `first`.
+ *
+ * On a slow connection, only the smallest files are worth grouping, because base64 makes their content a third larger.
  */
 export function chooseTogether(first: Upload, waiting: Iterable<Upload>, bytesPerS: number): Upload[] {
   const maxFileBytes = Math.min(MAX_BYTES / 4, Math.max(MIN_BYTES, bytesPerS * AHEAD_S));
@@ -33,7 +34,10 @@ export function chooseTogether(first: Upload, waiting: Iterable<Upload>, bytesPe
   return group;
 }
 
-/** Return what became of each file. Raises: ApiError if nothing is known about any of them. */
+/**
+ * Upload a group of files in one request, and return the result for each.
+ * Raises: ApiError if the whole request fails, so that no file's result is known.
+ */
 export async function sendTogether(uploads: Upload[], signal: AbortSignal): Promise<(Stored | Error)[]> {
   const packed = await Promise.all(uploads.map((upload) => packedOf(upload).catch((error: Error) => error)));
   const files = packed.filter((each) => !(each instanceof Error));

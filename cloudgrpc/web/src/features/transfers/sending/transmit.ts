@@ -1,11 +1,11 @@
-/** Requests with a body whose progress can be watched, which `fetch` cannot do. */
+/** Requests that report upload progress, which `fetch` can't do. */
 import { ApiError, errorOf, isOnline, lostLine, send, signInAgain } from "../../../lib/api.ts";
 import type { Transmit } from "./tus.ts";
 
-const SILENCE_MS = 60_000; // a line that moves nothing for this long is dead
-const ANSWER_MS = 300_000; // after the last byte: the server may read a large file back before it confirms it
+const SILENCE_MS = 60_000; // a connection that stalls for this long is dead
+const ANSWER_MS = 300_000; // after the last byte, the server may re-read a large file before confirming
 
-/** Return a way to send requests that ends when `signal` does. When the session has ended, the person signs in. */
+/** Return a request function that's aborted by `signal`. If the session has ended, it prompts for sign-in. */
 export function transmitter(signal: AbortSignal): Transmit {
   return async (method, url, { headers, body, onSent }) => {
     while (true) {
@@ -15,7 +15,7 @@ export function transmitter(signal: AbortSignal): Transmit {
         if (answer.ok) return answer;
         throw await errorOf(answer);
       } catch (error) {
-        // The answer to HEAD has no body that names the error.
+        // A HEAD response has no body with an error code, so check the status too.
         if (!(error instanceof ApiError && /^(session_ended|http_401)$/.test(error.code))) throw error;
         await signInAgain();
       }

@@ -1,9 +1,13 @@
 /**
- * Send a large file in pieces by tus 1.0 (https://tus.io/protocols/resumable-upload), so that whatever the server has
- * confirmed need not be sent again.
+ * Upload a large file in pieces using tus 1.0 (https://tus.io/protocols/resumable-upload), so that data the server has
+ * confirmed doesn't have to be sent again.
  */
 
-/** Send one request. `onSent` is told how many bytes of the body have left. Raises: ApiError. */
+/**
+ * Send one request. `onSent` is called with the number of body bytes sent so far.
+ *
+ * Raises: ApiError.
+ */
 export type Transmit = (
   method: string,
   url: string,
@@ -22,27 +26,27 @@ export interface TusFile {
   mime: string;
   modifiedNs?: string | undefined;
   fingerprint: string;
-  /** 0 if no file may have the name yet. */
+  /** 0 if there must be no existing file with this name. */
   expectedVersion?: number | undefined;
-  /** Where the upload begins. The default is the person's own drive. */
+  /** The URL at which the upload is created. Defaults to the user's own drive. */
   endpoint?: string;
-  /** The upload's address on the server, if it has begun. */
+  /** The upload's URL on the server, if it has started. */
   url?: string | undefined;
 }
 
 export interface Progress {
-  /** The upload has an address now. */
+  /** Called when the upload has been created and has a URL. */
   begun(url: string): void;
-  /** `kept`: bytes that the server has confirmed; `sent`: those and what is on its way. */
+  /** Called on progress. `kept` is the bytes the server has confirmed, and `sent` also includes bytes in transit. */
   moved(kept: number, sent: number): void;
 }
 
-export const CHUNK_BYTES = 4 << 20; // the server keeps whole chunks
-const MAX_CHUNKS = 16; // some proxies refuse requests of more than 100 MB
-const PIECE_S = 30; // on a long line, each pause between two pieces costs about a second
+export const CHUNK_BYTES = 4 << 20; // the server only keeps whole chunks
+const MAX_CHUNKS = 16; // some proxies reject requests over 100 MB
+const PIECE_S = 30; // with high latency, each pause between pieces costs about a second
 export const TUS = { "Tus-Resumable": "1.0.0" };
 
-/** Send what the server does not have yet, and return the stored file. After a failure, call it again. */
+/** Send the data the server doesn't have yet, and return the stored file. Call it again to resume on failure. */
 export async function sendByTus(file: TusFile, transmit: Transmit, progress: Progress): Promise<Stored> {
   let { url = "" } = file;
   let answer = url ? await found(url, transmit) : undefined;
@@ -67,18 +71,18 @@ export async function sendByTus(file: TusFile, transmit: Transmit, progress: Pro
   }
 }
 
-/** Cancel an upload, so that its storage is free again. */
+/** Cancel an upload to free its storage. */
 export async function cancelTus(url: string, transmit: Transmit): Promise<void> {
   await transmit("DELETE", url, { headers: TUS });
 }
 
-/** How much to send at once: half a minute's worth, so that what is kept grows visibly, with few pauses. */
+/** Return the size of the next piece: 30 seconds' worth, for visible confirmed progress with few pauses. */
 export function pieceBytes(bytesPerS: number): number {
   const chunks = Math.floor(bytesPerS * PIECE_S / CHUNK_BYTES);
   return CHUNK_BYTES * Math.min(MAX_CHUNKS, Math.max(1, chunks));
 }
 
-/** Ask how much of an upload is kept. Returns undefined if the server no longer knows it. */
+/** Ask the server how much of an upload it has. Returns undefined if the upload no longer exists. */
 async function found(url: string, transmit: Transmit): Promise<Response | undefined> {
   try {
     return await transmit("HEAD", url, { headers: TUS });
@@ -88,7 +92,7 @@ async function found(url: string, transmit: Transmit): Promise<Response | undefi
   }
 }
 
-/** Open an upload. The server returns the unfinished one of the same file, if there is one. */
+/** Create an upload. If the same file has an unfinished upload, the server returns that instead. */
 function begin(file: TusFile, transmit: Transmit): Promise<Response> {
   const about: [string, string][] = [
     ["filename", file.name],

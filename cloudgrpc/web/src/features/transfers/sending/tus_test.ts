@@ -13,7 +13,7 @@ const file = (url?: string): TusFile => ({
   url,
 });
 
-/** A server that keeps whole chunks, and whose line can be cut. */
+/** A fake server that only keeps whole chunks, and can simulate a dropped connection. */
 class Server {
   kept = 0;
   calls: string[] = [];
